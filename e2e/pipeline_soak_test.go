@@ -3,69 +3,95 @@
 package e2e
 
 import (
-	"crypto/sha256"
+	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 
 	"clusterctl/e2e/harness"
 )
 
-// repository is a Git repository that was set up from examples/gitops.
+// repository is a Git repository with a pipeline that "pipeline init" has written.
 type repository struct {
-	origin string
-	env    []string
+	*harness.Forge
+	runner  runner
+	dir     string // for the release archive, the runner's files and the file "hold"
+	env     []string
+	secrets map[string]string
 }
 
-// job runs a script in a fresh clone. The pipeline gives clusterctl an empty home directory, and so an empty cache.
-func (r repository) job(t *testing.T, script string) harness.Result {
+// person runs a script in a fresh clone, with the secrets and with the right to push to main.
+func (r *repository) person(t *testing.T, script string) harness.Result {
 	t.Helper()
-	prelude := `unset XDG_CACHE_HOME CLUSTERCTL_CACHE; git clone --quiet "$1" "$2"; cd "$2"; `
-	return harness.Command{Program: "bash", Args: []string{"-eo", "pipefail", "-c", prelude + script, "job", r.origin, t.TempDir()}, Env: r.env}.Run(t)
+	env := append([]string{"HOME=" + t.TempDir()}, r.env...)
+	for name, value := range r.secrets {
+		env = append(env, name+"="+value)
+	}
+	const prelude = `git clone --quiet "$1" "$2" 2>/dev/null; cd "$2"; printenv SSH_PRIVATE_KEY | install -D -m 600 /dev/stdin ~/.ssh/id_ed25519; cp "$KNOWN_HOSTS" ~/.ssh/known_hosts
+		git pull --quiet --no-rebase --no-edit origin clusterctl-state 2>/dev/null || true; `
+	return harness.Command{Program: "bash", Args: []string{"-eo", "pipefail", "-c", prelude + script, "person", r.Dir, t.TempDir()}, Env: env}.Run(t).Exits(t, 0)
 }
 
-// merge pushes an edit of the spec.
-func (r repository) merge(t *testing.T, sed string) {
-	t.Helper()
-	r.job(t, "sed -i '"+sed+"' clusters/team.yaml; git commit --quiet --all --message change; git push --quiet").Exits(t, 0)
-}
-
-// newRepository follows the setup steps of docs/guides/gitops.md, with an archive of the binary under test.
-func newRepository(t *testing.T, spec, knownHosts string, env []string) repository {
+// job returns the command that runs a job in a fresh clone. It fails with 99 if the job leaves a secret on the runner.
+func (r *repository) job(t *testing.T, on trigger) harness.Command {
 	t.Helper()
 	dir := t.TempDir()
-	r := repository{filepath.Join(dir, "origin.git"), append(env, "GIT_CONFIG_GLOBAL=/dev/null", "GIT_AUTHOR_NAME=jo", "GIT_COMMITTER_NAME=jo", "EMAIL=jo@example.com")}
-	harness.Command{Program: "bash", Args: []string{"-ec", `cd "$1"; mkdir bin; cp "$2" bin/clusterctl; tar -c bin | gzip -1 >release.tar.gz
-		git init --quiet --bare --initial-branch=main origin.git`, "release", dir, harness.Paths.Program}}.Run(t).Exits(t, 0)
-	archive, err := os.ReadFile(filepath.Join(dir, "release.tar.gz"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	template, err := filepath.Abs("../examples/gitops")
-	if err != nil {
-		t.Fatal(err)
-	}
-	setup := r
-	setup.env = append([]string{"TEMPLATE=" + template, "SPEC=" + spec, "KNOWN_HOSTS=" + knownHosts, "URL=file://" + dir + "/release.tar.gz", fmt.Sprintf("SUM=%x", sha256.Sum256(archive))}, r.env...)
-	setup.job(t, `cp -r "$TEMPLATE/." .; rm clusters/*.yaml; printf %s "$SPEC" >clusters/team.yaml; cp "$KNOWN_HOSTS" clusters/known_hosts
-		sed -i "s|^url=.*|url=$URL|; s|^sha256=.*|sha256=$SUM|" ci/pipeline.sh
-		git checkout --quiet -B main; git add .; git commit --quiet --message setup; git push --quiet origin main`).Exits(t, 0)
-	return r
+	script := `unset XDG_CACHE_HOME CLUSTERCTL_CACHE; git clone --quiet "$1" "$3/checkout"; cd "$3/checkout"; git remote set-url origin "$2/ops/clusters.git"
+		export TMPDIR=$3/tmp; mkdir "$TMPDIR"; code=0; { ` + r.runner.command(t, dir, r.Forge, r.secrets, on) + `; } || code=$?
+		if find "$3" -name id_ed25519 -o -name '*.kubeconfig' -o -name '*.db' -o -name upload-key | grep .; then exit 99; fi; exit $code`
+	return harness.Command{Program: "bash", Args: []string{"-ec", script, "job", r.Dir, r.URL, dir}, Env: append([]string{"HOME=" + r.dir}, r.env...)}
 }
 
-// TestPipelineManagesACluster runs every job of examples/gitops with the real binary, against SSH hosts and SeaweedFS.
-// The state starts in Git and then moves to the bucket.
-//
-//suite:make former-bundle
-func TestPipelineManagesACluster(t *testing.T) {
-	const endpoint, plane = "127.0.0.1:18333", "team-cp-1"
-	inv := harness.NewRack(t, "pipeline-hosts").Machines(t, plane)
-	login := inv.Hosts[0].SSH
-	sshKey, err := os.ReadFile(login.KeyPath)
+func (r *repository) runs(t *testing.T, code int, on trigger, says ...string) {
+	t.Helper()
+	r.job(t, on).Run(t).Exits(t, code).Says(t, says...)
+}
+
+// review pushes an edit of the spec as request 7, plans it, and returns its commit.
+func (r *repository) review(t *testing.T, sed, shows string) string {
+	t.Helper()
+	commit := strings.TrimSpace(r.person(t, "git checkout --quiet origin/main; sed -i '"+sed+`' clusters/team.yaml; git commit --quiet --all --message change
+		git push --quiet --force origin HEAD:refs/pull/7/head HEAD:refs/merge-requests/7/head; git rev-parse HEAD`).Stdout)
+	r.runs(t, 0, trigger{job: "plan", manual: true, commit: commit})
+	if comments := r.Comments(); len(comments) != 1 || !strings.Contains(comments[0], "/7/") || !strings.Contains(comments[0], shows) {
+		t.Errorf("want one comment about %s, got %q", shows, comments)
+	}
+	return commit
+}
+
+func (r *repository) merge(t *testing.T, commit string) {
+	t.Helper()
+	r.person(t, "git checkout --quiet origin/main; git fetch --quiet origin refs/pull/7/head; git checkout "+commit+" clusters/team.yaml; git commit --quiet --message squashed; git push --quiet origin HEAD:main")
+}
+
+const pipelineSpec = `apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: team}
+spec:
+  kubernetes: {version: ` + harness.KubernetesVersion + `, kubeletConfig: {maxPods: 50}}
+  provider: {ssh: {user: root, keyPath: ~/.ssh/id_ed25519}}
+  controlPlane: {hosts: [{name: team-cp-1, address: %s}]}
+  addons: {metrics: none}
+  upgradePolicy: {checks: [{name: hold, command: [sh, -c, 'test ! -e $0 || { echo $PPID >$0; false; }', %s/hold]}]}
+  state:
+    ageRecipients: [%s]
+  etcd:
+    backupBucket: %s}
+    backupUpload: {accessKeyID: hosts, secretAccessKeyPath: secrets/upload-key}
+`
+
+// TestPipelinesManageACluster runs the generated pipelines under act and gitlab-ci-local, against an SSH host and SeaweedFS.
+// The branch main is protected. The state is in Git for GitHub's pipeline, and moves to the bucket for GitLab's.
+func TestPipelinesManageACluster(t *testing.T) {
+	const endpoint = "127.0.0.1:18333"
+	const bucket = `{bucket: backups, region: us-east-1, endpoint: "http://` + endpoint + `"`
+	runners, path := installRunners(t)
+	plane := harness.NewRack(t, "pipeline-hosts").Machines(t, "team-cp-1").ControlPlanes()[0]
+	sshKey, err := os.ReadFile(plane.SSH.KeyPath)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,73 +100,84 @@ func TestPipelineManagesACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	startSeaweedFS(t, endpoint, "")
-	bucket := `{bucket: backups, region: us-east-1, endpoint: "http://` + endpoint + `"`
-	spec, _ := harness.BundleFromRegistry(t, fmt.Sprintf(`apiVersion: clusterctl/v1alpha1
-kind: Cluster
-metadata: {name: team}
-spec:
-  kubernetes:
-    version: %s
-    apiServerArgs: {event-ttl: 1h}
-  provider: {ssh: {user: root, keyPath: ~/.ssh/id_ed25519}}
-  controlPlane: {hosts: [{name: %s, address: %s}]}
-  state:
-    ageRecipients: [%s]
-  etcd: {backupBucket: %s}}
-`, harness.FormerVersion, plane, inv.ControlPlanes()[0].Address, key.Recipient(), bucket), harness.FormerVersion, harness.KubernetesVersion)
-	r := newRepository(t, spec, login.KnownHostsPath, []string{"SSH_PRIVATE_KEY=" + string(sshKey), "CLUSTERCTL_AGE_IDENTITY=" + key.String(),
-		"AWS_ACCESS_KEY_ID=operator", "AWS_SECRET_ACCESS_KEY=secret", "GITHUB_ACTIONS=true", "GITHUB_RUN_ID=4711", "GITHUB_SERVER_URL=https://git.example", "GITHUB_REPOSITORY=ops/clusters",
-		"CLI=" + harness.Paths.Program, "KEY=" + login.KeyPath})
-	// operator runs commands as a person does, with a home directory that has the SSH key.
-	const operator = `export HOME=$PWD/.git/home; mkdir -p "$HOME/.ssh"; cp "$KEY" "$HOME/.ssh/id_ed25519"; cp clusters/known_hosts "$HOME/.ssh"; `
-	const plan, up = "ci/pipeline.sh plan; cat plan.md", "ci/pipeline.sh up; ci/pipeline.sh save-state"
-
-	r.job(t, "ci/pipeline.sh check").Exits(t, 0)
-	r.job(t, plan).Exits(t, 0).Says(t, harness.FormerVersion, plane)
-	r.job(t, up).Exits(t, 0)
-	r.job(t, "ci/pipeline.sh drift").Exits(t, 0)
-
-	r.merge(t, "s/event-ttl: 1h/event-ttl: 2h/; s/"+harness.FormerVersion+"/"+harness.KubernetesVersion+"/")
-	planned := r.job(t, plan).Exits(t, 0).Says(t, "--event-ttl", "2h", harness.FormerVersion, harness.KubernetesVersion)
-	if strings.Contains(planned.Stdout, "fork/exec") {
-		t.Errorf("the plan tried to run a binary that it did not download:\n%s", planned.Stdout)
+	r := &repository{Forge: harness.NewForge(t), dir: t.TempDir(), secrets: map[string]string{"SSH_PRIVATE_KEY": string(sshKey), "CLUSTERCTL_AGE_IDENTITY": key.String(),
+		"AWS_ACCESS_KEY_ID": "operator", "AWS_SECRET_ACCESS_KEY": "secret", "FILE_SECRETS_UPLOAD_KEY": "secret"}}
+	spec, _ := harness.BundleFromRegistry(t, fmt.Sprintf(pipelineSpec, plane.Address, r.dir, key.Recipient(), bucket))
+	r.env = []string{"PATH=" + path + ":" + os.Getenv("PATH"), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_AUTHOR_NAME=jo", "GIT_COMMITTER_NAME=jo", "EMAIL=jo@example.com", "TERM=dumb",
+		"AWS_EC2_METADATA_DISABLED=true", "GOVULNDB=" + r.dir + "/advisories", "CLI=" + harness.Paths.Program, "KNOWN_HOSTS=" + plane.SSH.KnownHostsPath, "SPEC=" + spec, "DIR=" + r.dir}
+	const initialize = `"$CLI" pipeline init --url "file://$DIR/release.tar.gz" --sha256 "$(sha256sum <"$DIR/release.tar.gz" | cut -c-64)" `
+	const publish, uploadKey = "; git add .; git commit --quiet --message setup; git push --quiet origin HEAD:main", "mkdir -p clusters/secrets; echo secret >clusters/secrets/upload-key; "
+	setUp := map[string]string{
+		"github": `(cd "$DIR"; mkdir bin advisories; cp "$CLI" bin/clusterctl; tar -c bin | gzip -1 >release.tar.gz
+			date -u '+{"id": "GO-0000-0001", "modified": "%FT%TZ", "affected": [{"package": {"ecosystem": "Go", "name": "example.com/unused"}}]}' >advisories/GO-0000-0001.json)
+			echo secrets >.gitignore; ` + uploadKey + `printf %s "$SPEC" >clusters/team.yaml; cp "$KNOWN_HOSTS" clusters/known_hosts; ` + initialize + "github --state-in-git" + publish,
+		"gitlab": uploadKey + `sed -i 's|^  state:$|&\n    s3: ` + bucket + `, prefix: state}|' clusters/team.yaml; "$CLI" state migrate clusters/team.yaml --yes; ` + initialize + "gitlab" + publish,
 	}
-	t.Log(planned.Stdout)
-	const serials = operator + `"$CLI" certs check clusters/team.yaml -o json | grep -i '"serial"' || true`
-	scheduledJobsChangeOnlyCertificates := func() {
-		t.Helper()
-		const running = operator + `"$CLI" ssh clusters/team.yaml ` + plane + ` --root -- systemctl show --property=ExecStart,InvocationID etcd kube-apiserver kubelet | sed 's/ ; ignore_errors.*//'`
-		components, certificates := r.job(t, running).Exits(t, 0).Stdout, r.job(t, serials).Stdout
-		r.job(t, "ci/pipeline.sh drift").Exits(t, 2)
-		r.job(t, "for job in backup repair rotate save-state; do ci/pipeline.sh $job; done").Exits(t, 0)
-		if now := r.job(t, running).Exits(t, 0).Stdout; now != components || r.job(t, serials).Stdout == certificates {
-			t.Errorf("want new certificates and the same components; before:\n%s\nnow:\n%s", components, now)
+	for i, runner := range runners {
+		r.runner = runner
+		r.person(t, setUp[runner.forge]).Says(t, "FILE_SECRETS_UPLOAD_KEY")
+		r.runs(t, 0, trigger{job: "check"}, "valid, cluster team")
+		r.runs(t, 1, trigger{job: "push"}, "there is no saved plan")
+		r.runs(t, 0, trigger{job: "plan", manual: true}, "team")
+		r.runs(t, 0, trigger{job: "up", manual: true})
+		r.appliesOnlyTheReviewedChange(t, 50+i)
+		r.scheduledJobsPass(t)
+	}
+	r.supportBundleHidesSecrets(t, uploadKey)
+}
+
+func (r *repository) appliesOnlyTheReviewedChange(t *testing.T, maxPods int) {
+	reviewed := r.review(t, fmt.Sprintf("s/maxPods: %d/maxPods: %d/", maxPods, maxPods+1), "maxPods")
+	r.merge(t, reviewed)
+	r.person(t, "git checkout --quiet origin/main; sed -i 's/maxPods: /&1/' clusters/team.yaml; git commit --quiet --all --message unreviewed; git push --quiet origin HEAD:main")
+	r.runs(t, 1, trigger{job: "push"}, "there is no saved plan")
+	r.merge(t, reviewed)
+
+	const onHost = `mkdir -p clusters/secrets; echo secret >clusters/secrets/upload-key; "$CLI" ssh clusters/team.yaml team-cp-1 --root -- `
+	r.person(t, onHost+"mv /etc/crictl.yaml /root")
+	r.runs(t, 1, trigger{job: "push"}, "the run would also do this", "/etc/crictl.yaml")
+	r.person(t, onHost+"mv /root/crictl.yaml /etc")
+
+	hold := r.dir + "/hold"
+	if err := os.WriteFile(hold, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	running := r.job(t, trigger{job: "push"}).Start(t)
+	harness.Eventually(t, 5*time.Minute, "the rollout waits for its check", func(context.Context) error {
+		if pid, _ := os.ReadFile(hold); len(pid) == 0 {
+			return os.ErrNotExist
 		}
+		return nil
+	})
+	harness.Command{Program: "bash", Args: []string{"-ec", `set -- $(ps -o ppid= -p $(cat "$1")); ` + r.runner.cancel, "cancel", hold}}.Run(t).Exits(t, 0)
+	running.Wait(t).Exits(t, 1)
+	if err := os.Remove(hold); err != nil {
+		t.Fatal(err)
 	}
-	scheduledJobsChangeOnlyCertificates()
-	r.job(t, operator+`"$CLI" upgrade clusters/team.yaml --yes --pause-after apiserver; ci/pipeline.sh save-state`).Exits(t, 0)
-	scheduledJobsChangeOnlyCertificates()
-	r.job(t, operator+`"$CLI" doctor clusters/team.yaml`).Says(t, "an upgrade is paused after apiserver", "when the paused upgrade may continue: clusterctl upgrade ")
-	r.job(t, up).Exits(t, 0)
+	r.person(t, `"$CLI" history clusters/team.yaml`).Says(t, "interrupted")
+	r.runs(t, 1, trigger{job: "drift"}, "maxPods")
+	r.runs(t, 0, trigger{job: "push"})
+}
 
-	r.merge(t, `s|^  state:$|&\n    s3: `+bucket+`, prefix: state}|`)
-	r.job(t, operator+`"$CLI" state migrate clusters/team.yaml --yes; git add --all; git commit --quiet --allow-empty --message migrate; git push --quiet`).Exits(t, 0)
-	r.job(t, "ci/pipeline.sh backup").Exits(t, 0).Says(t, "s3://backups/")
-	before := r.job(t, serials).Exits(t, 0).Stdout
-	r.job(t, "ci/pipeline.sh rotate; ci/pipeline.sh save-state").Exits(t, 0)
-	if r.job(t, serials).Exits(t, 0).Stdout == before {
+func (r *repository) scheduledJobsPass(t *testing.T) {
+	const serials = `mkdir -p clusters/secrets; echo secret >clusters/secrets/upload-key; "$CLI" certs check clusters/team.yaml -o json | grep -i '"serial"'`
+	before := r.person(t, serials).Stdout
+	r.runs(t, 0, trigger{job: "backup"}, "s3://backups/")
+	for _, job := range []string{"rotate", "repair", "audit", "drift"} {
+		r.runs(t, 0, trigger{job: job})
+	}
+	if r.person(t, serials).Stdout == before {
 		t.Error("the rotation job reissued no certificate")
 	}
-	r.job(t, "ci/pipeline.sh drift").Exits(t, 0)
-	r.job(t, operator+`"$CLI" history clusters/team.yaml; "$CLI" history clusters/team.yaml -o json`).Exits(t, 0).Says(t, "certs rotate", "runs/4711")
+}
 
-	// A service logs a key of the cluster, and a password that clusterctl does not know.
-	leak := `m() { printf 'OBJECT_PID=%s\nMESSAGE=%s\n' "$(systemctl show --value -p MainPID kubelet)" "$1" | logger --journald; }
-		m "leak one $(sed -n 3p /etc/kubernetes/pki/sa.key)"; m "leak two password=hunter2hunter2"; journalctl --sync; sed -n 3p /etc/kubernetes/pki/sa.key`
-	r.env = append(r.env, "LEAK="+leak)
-	keyLine := strings.TrimSpace(r.job(t, operator+`"$CLI" ssh clusters/team.yaml `+plane+` --root -- sh -c "$LEAK"`).Exits(t, 0).Stdout)
-	archive := r.job(t, operator+`"$CLI" support-bundle clusters/team.yaml >&2; tar -xzOf team-support-*.tar.gz`).Exits(t, 0).Stdout
-	for text, want := range map[string]bool{"leak one REDACTED": true, "leak two password=REDACTED": true, keyLine: false, "hunter2": false, key.String(): false} {
+// supportBundleHidesSecrets has a service log a key of the cluster, and a password that clusterctl does not know.
+func (r *repository) supportBundleHidesSecrets(t *testing.T, prepare string) {
+	r.env = append(r.env, `LEAK=m() { printf 'OBJECT_PID=%s\nMESSAGE=%s\n' "$(systemctl show --value -p MainPID kubelet)" "$1" | logger --journald; }
+		m "leak one $(sed -n 3p /etc/kubernetes/pki/sa.key)"; m "leak two password=hunter2hunter2"; journalctl --sync; sed -n 3p /etc/kubernetes/pki/sa.key`)
+	keyLine := strings.TrimSpace(r.person(t, prepare+`"$CLI" ssh clusters/team.yaml team-cp-1 --root -- sh -c "$LEAK"`).Stdout)
+	archive := r.person(t, prepare+`"$CLI" support-bundle clusters/team.yaml >&2; tar -xzOf team-support-*.tar.gz`).Stdout
+	for text, want := range map[string]bool{"leak one REDACTED": true, "leak two password=REDACTED": true, keyLine: false, "hunter2": false, r.secrets["CLUSTERCTL_AGE_IDENTITY"]: false} {
 		if strings.Contains(archive, text) != want {
 			t.Errorf("the support bundle contains %q: %t, want %t", text, !want, want)
 		}

@@ -75,6 +75,7 @@ var layers = []struct {
 	{"components/resource", []string{"components/release"}},
 	{"components/release", nil},
 	{"templates", nil},
+	{"examples", nil},
 
 	{"pki", []string{"provision/fanout", "provision/spec", "provision/inventory"}},
 	// Pure: what runs on a host.

@@ -56,6 +56,7 @@ type use struct {
 	field  string // its path, without list indexes
 	value  string
 	scope  string // the qualifying fields of the objects around it
+	secret bool   // the field is marked as one that leads to a secret
 }
 
 // chartVersion matches the end of an OCI reference.
@@ -94,7 +95,7 @@ func (c *Cluster) uses() []use {
 				e := effects[v.Type().Name()+"."+f.Name]
 				for _, text := range effectValues(e, value) {
 					if text != rules.fallback {
-						out = append(out, use{e, at, text, scope})
+						out = append(out, use{e, at, text, scope, f.Tag.Get("sensitive") == "secret"})
 					}
 				}
 				walk(value, at, scope)

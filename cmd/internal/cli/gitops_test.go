@@ -1,12 +1,10 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +17,6 @@ import (
 	"clusterctl/provision/spec"
 
 	"filippo.io/age"
-	"go.yaml.in/yaml/v3"
 )
 
 // The test binary plays the program in the pipelines' scripts: what reaches no host is done really,
@@ -28,6 +25,7 @@ const (
 	playCalls    = "CLUSTERCTL_TEST_CALLS"
 	playCode     = "CLUSTERCTL_TEST_CODE"
 	playInBucket = "CLUSTERCTL_TEST_BUCKET" // the state is not in Git
+	playScript   = "CLUSTERCTL_TEST_SCRIPT" // see playRun
 )
 
 func TestMain(m *testing.M) {
@@ -44,7 +42,7 @@ func play(calls string, args []string) int {
 		return 99
 	}
 	defer f.Close()
-	if _, err := f.WriteString(strings.Join(args, " ") + "\n"); err != nil {
+	if _, err := f.WriteString(strings.ReplaceAll(strings.Join(args, " "), os.Getenv("HOME"), "~") + "\n"); err != nil {
 		return 99
 	}
 	s := Streams{In: strings.NewReader(""), Out: os.Stdout, Err: os.Stderr}
@@ -66,8 +64,17 @@ func play(calls string, args []string) int {
 	}
 	key, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".ssh/id_ed25519"))
 	hosts, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".ssh/known_hosts"))
-	if string(key)+string(hosts) != "ssh-key\nhost-keys\n" {
+	if string(key)+string(hosts) != "ssh-key\nhost-keys\n" || os.Getenv("SSH_PRIVATE_KEY")+os.Getenv("PUSH_TOKEN") != "" {
 		return exitUnreachable
+	}
+	if out := cmd.Flags().Lookup("out"); out != nil && out.Changed && os.WriteFile(out.Value.String(), []byte("a plan"), 0o600) != nil {
+		return 99
+	}
+	if script := os.Getenv(playScript); script != "" {
+		if err := playRun(script); err != nil {
+			_, _ = os.Stderr.WriteString(err.Error() + "\n")
+			return 96
+		}
 	}
 	if (args[0] == "up" || args[0] == "certs" || args[0] == "replace") && os.Getenv(playInBucket) == "" {
 		if err := begin("clusters/dev.yaml"); err != nil {
@@ -105,81 +112,28 @@ func begin(spec string) error {
 
 const gitopsExample = "../../../examples/gitops/"
 
-// The calls of the up job in a checkout with one spec.
-const listSpecs, upDev = "spec list clusters/", "up clusters/dev.yaml --yes --fail-fast"
-
-// pipelines returns the two example pipelines.
-func pipelines(t *testing.T) (github, gitlab map[string]any) {
-	t.Helper()
-	for name, into := range map[string]*map[string]any{".github/workflows/clusters.yaml": &github, ".gitlab-ci.yml": &gitlab} {
-		text, err := os.ReadFile(gitopsExample + name)
-		noError(t, err, yaml.Unmarshal(text, into))
-	}
-	return github, gitlab
-}
-
-// githubScripts are the run parts of a job.
-func githubScripts(t *testing.T, pipeline map[string]any, job string) []string {
-	t.Helper()
-	var out []string
-	for _, s := range pipeline["jobs"].(map[string]any)[job].(map[string]any)["steps"].([]any) {
-		if run, ok := s.(map[string]any)["run"].(string); ok {
-			out = append(out, run)
-		}
-	}
-	return out
-}
-
-// gitlabScript is the script of a job as GitLab joins it, and what follows it.
-func gitlabScript(pipeline map[string]any, job string) []string {
-	out := []string{strings.Join(gitlabLines(pipeline, job, "before_script", "script"), "\n")}
-	if after := gitlabLines(pipeline, job, "after_script"); len(after) > 0 {
-		out = append(out, strings.Join(after, "\n"))
-	}
-	return out
-}
-
-func gitlabLines(pipeline map[string]any, job string, parts ...string) (lines []string) {
-	for _, part := range parts {
-		list, _ := pipeline[job].(map[string]any)[part].([]any)
-		for _, l := range list {
-			lines = append(lines, l.(string))
-		}
-	}
-	return lines
-}
+// The calls of the up and plan jobs in a checkout with one spec.
+const listSpecs, upDev, planAll = "spec list clusters/", "up clusters/dev.yaml --plan ~/plan.json --yes --fail-fast", "plan clusters/ --out ~/plan.json -o markdown"
 
 // checkout is a clone of a repository with a spec, and a PATH with the programs that scripts call.
 type checkout struct {
-	dir, origin, calls, summary string
-	env                         []string
+	dir, origin, calls, temp string
+	env                      []string
 }
 
 func newCheckout(t *testing.T, code string) *checkout {
 	t.Helper()
 	root := t.TempDir()
-	c := &checkout{dir: filepath.Join(root, "work"), origin: filepath.Join(root, "origin.git"), calls: filepath.Join(root, "calls"), summary: filepath.Join(root, "summary")}
-	bin := filepath.Join(root, "bin")
-	if err := os.Mkdir(bin, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	c := &checkout{dir: filepath.Join(root, "work"), origin: filepath.Join(root, "origin.git"), calls: filepath.Join(root, "calls"), temp: t.TempDir()}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	noError(t, os.MkdirAll(filepath.Join(root, "release/bin"), 0o755), os.Symlink(self, filepath.Join(root, "release/bin/clusterctl")))
-	for _, other := range []string{"gh", "curl"} { // what they would send is written down
-		script := "#!/bin/sh\ncase \"$*\" in *file://*) PATH=${PATH#*:} exec curl \"$@\" ;; esac\necho " + other + " \"$@\" >>" + c.calls + "\ncase \"$*\" in *@-*) cat >>" + c.calls + " ;; esac\n"
-		if err := os.WriteFile(filepath.Join(bin, other), []byte(script), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	c.env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), playCalls+"="+c.calls, playCode+"="+code, "GITHUB_STEP_SUMMARY="+c.summary,
-		"SSH_PRIVATE_KEY=ssh-key", "RETRY_SECONDS=0", "PULL_REQUEST=7", "COMMENT_TOKEN=t0ken", "CI_API_V4_URL=https://gitlab.example/api/v4", "CI_PROJECT_ID=3", "MERGE_REQUEST=7",
-		"CI_COMMIT_BRANCH=main", "CI_JOB_ID=12", "GITHUB_RUN_ID=12", "PUSH_TOKEN=t0ken", "CI_SERVER_HOST=gitlab.example", "CI_PROJECT_PATH=ops/clusters",
-		"GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_0=init.defaultBranch", "GIT_CONFIG_VALUE_0=main",
-		"GIT_CONFIG_KEY_1=url."+c.origin+".insteadOf", "GIT_CONFIG_VALUE_1=https://clusterctl:t0ken@gitlab.example/ops/clusters.git")
-	testenv.Commands(t, "curl", "git")
+	c.env = append(os.Environ(), playCalls+"="+c.calls, playCode+"="+code, "RUNNER_TEMP="+c.temp, "GITHUB_REF_NAME=main", "GITHUB_RUN_ID=12",
+		"SSH_PRIVATE_KEY=ssh-key", "CLUSTERCTL_AGE_IDENTITY=age-key", "PUSH_TOKEN=t0ken", "RETRY_SECONDS=0", "GIT_AUTHOR_NAME=x", "GIT_COMMITTER_NAME=x", "EMAIL=x@example.com",
+		"GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=init.defaultBranch", "GIT_CONFIG_VALUE_0=main")
+	testenv.Commands(t, "curl", "flock", "git")
 	c.bash(t, 0, root, "git init --quiet --bare origin.git && git clone --quiet origin.git work 2>/dev/null && mkdir work/clusters")
 	if err := os.WriteFile(filepath.Join(c.dir, "clusters", "dev.yaml"), spec.Example("local"), 0o644); err != nil {
 		t.Fatal(err)
@@ -191,13 +145,18 @@ sed -i "s|^url=.*|url=file://$PWD/release.tar.gz|; s|^sha256=.*|sha256=$(sha256s
 	return c
 }
 
-// request makes the checkout that of a pull request as GitHub merges it, which GitLab has as a reference.
-func (c *checkout) request(t *testing.T) *checkout {
+// request pushes the result of a script as pull request 7, and selects it for the plan job.
+func (c *checkout) request(t *testing.T, script string) *checkout {
 	t.Helper()
-	c.bash(t, 0, c.dir, "export GIT_AUTHOR_NAME=x GIT_AUTHOR_EMAIL=x@example.com GIT_COMMITTER_NAME=x GIT_COMMITTER_EMAIL=x@example.com\n"+
-		"git checkout --quiet -b change && echo '# changed' >>clusters/dev.yaml && git commit --quiet --all --message change && git push --quiet origin HEAD:refs/merge-requests/7/head\n"+
-		"git checkout --quiet main && git merge --quiet --no-ff --message merge change")
-	c.env = append(c.env, "COMMIT="+strings.TrimSpace(c.bash(t, 0, c.dir, "git rev-parse change")), "CI_COMMIT_SHA="+strings.TrimSpace(c.bash(t, 0, c.dir, "git rev-parse HEAD")))
+	c.bash(t, 0, c.dir, "git checkout --quiet -b change\n"+script+"\ngit add --all; git commit --quiet --message change; git push --quiet origin HEAD:refs/pull/7/head; git checkout --quiet main")
+	c.env = append(c.env, "REQUEST_REF=refs/pull/7/head", "COMMIT="+strings.TrimSpace(c.bash(t, 0, c.dir, "git rev-parse change")))
+	return c
+}
+
+// planned runs the plan job, and forgets its call.
+func (c *checkout) planned(t *testing.T) *checkout {
+	t.Helper()
+	c.bash(t, 0, c.dir, playCode+"=0 ci/pipeline.sh plan; rm plan.md $"+playCalls)
 	return c
 }
 
@@ -243,109 +202,33 @@ func (c *checkout) pushed(t *testing.T) string {
 	return c.bash(t, 0, c.origin, "git show --stat --format=%s main")
 }
 
-func TestGitHubPipelineDoesWhatThePageSays(t *testing.T) {
-	github, _ := pipelines(t)
-	c := newCheckout(t, "0").request(t)
-	for _, s := range slices.Concat(githubScripts(t, github, "check"), githubScripts(t, github, "plan")) {
-		c.bash(t, 0, c.dir, s)
+func TestPipelineJobsRunForEverySpec(t *testing.T) {
+	c := newCheckout(t, "0")
+	c.bash(t, 0, c.dir, "cp clusters/dev.yaml 'clusters/pro d.yml'; echo 'replicas: 2' >clusters/values.yaml")
+	var want []string
+	for _, job := range [][2]string{{"backup", "etcd backup --prune"}, {"rotate", "certs rotate --certificates-only --yes"}, {"repair", "replace --unhealthy --yes"}, {"audit", "audit --ignore ci/audit-ignore.yaml"}} {
+		c.bash(t, exitAdvisories, c.dir, playCode+"="+strconv.Itoa(exitAdvisories)+" ci/pipeline.sh "+job[0])
+		want = append(want, listSpecs, job[1]+" clusters/dev.yaml", job[1]+" clusters/pro d.yml")
 	}
-	c.wantCalls(t, "spec validate clusters/", "plan clusters/ -o markdown", "gh pr comment 7 --edit-last --create-if-none --body-file plan.md")
-	if summary, _ := os.ReadFile(c.summary); !bytes.Contains(summary, []byte("### Cluster dev")) {
-		t.Errorf("the summary is %q", summary)
+	if out := c.bash(t, exitChanges, c.dir, playCode+"=2 ci/pipeline.sh drift"); !strings.Contains(out, "### Cluster dev") {
+		t.Errorf("the log of the drift job is %q", out)
 	}
-
-	c = newCheckout(t, "0")
-	up := githubScripts(t, github, "up")
-	for _, s := range slices.Concat(up, up[1:]) { // with nothing new the second time
-		c.bash(t, 0, c.dir, s)
-	}
-	c.wantCalls(t, listSpecs, upDev)
-	if got := c.pushed(t); !strings.Contains(got, "[skip ci]") || !strings.Contains(got, "journal.jsonl") {
-		t.Errorf("pushed\n%s", got)
-	}
-
-	for code, want := range map[string]int{"0": 0, "2": 2, "4": 4} {
-		c := newCheckout(t, code)
-		drift := githubScripts(t, github, "drift")
-		c.bash(t, want, c.dir, drift[0])
-		c.bash(t, 0, c.dir, drift[1]+`; grep "Cluster dev" "$GITHUB_STEP_SUMMARY"`)
-		c.wantCalls(t, "plan clusters/ --detailed-exitcode -o markdown")
-	}
-}
-
-func TestPipelinesBackUpAndRotateEverySpec(t *testing.T) {
-	github, gitlab := pipelines(t)
-	for name, scripts := range map[string][]string{
-		"GitHub": slices.Concat(githubScripts(t, github, "backup"), githubScripts(t, github, "rotate")),
-		"GitLab": slices.Concat(gitlabScript(gitlab, "backup"), gitlabScript(gitlab, "rotate")),
-	} {
-		c := newCheckout(t, "0")
-		c.bash(t, 0, c.dir, "cp clusters/dev.yaml 'clusters/pro d.yml'; echo 'replicas: 2' >clusters/values.yaml")
-		for _, s := range scripts {
-			c.bash(t, 0, c.dir, s)
-		}
-		c.wantCalls(t, listSpecs, "etcd backup --prune clusters/dev.yaml", "etcd backup --prune clusters/pro d.yml",
-			listSpecs, "certs rotate --certificates-only --yes clusters/dev.yaml", "certs rotate --certificates-only --yes clusters/pro d.yml")
-		if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
-			t.Errorf("%s pushed\n%s", name, got)
-		}
-	}
-	triggers := github["on"].(map[string]any)["schedule"].([]any)
-	for i, job := range []string{"drift", "backup", "rotate", "repair", "audit"} {
-		want := "github.event.schedule == '" + triggers[i].(map[string]any)["cron"].(string) + "'"
-		if got := github["jobs"].(map[string]any)[job].(map[string]any)["if"]; got != want {
-			t.Errorf("%s runs if %s, want %s", job, got, want)
-		}
-	}
-}
-
-func TestPipelinesRepairAndSaveTheState(t *testing.T) {
-	github, gitlab := pipelines(t)
-	for name, scripts := range map[string][]string{"GitHub": githubScripts(t, github, "repair"), "GitLab": gitlabScript(gitlab, "repair")} {
-		c := newCheckout(t, "0")
-		for _, s := range scripts {
-			c.bash(t, 0, c.dir, s)
-		}
-		c.wantCalls(t, listSpecs, "replace --unhealthy --yes clusters/dev.yaml")
-		if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
-			t.Errorf("%s pushed\n%s", name, got)
-		}
-	}
-}
-
-func TestPipelinesAuditAndFailOnAdvisories(t *testing.T) {
-	github, gitlab := pipelines(t)
-	for _, script := range []string{githubScripts(t, github, "audit")[0], gitlabScript(gitlab, "audit")[0]} {
-		c := newCheckout(t, strconv.Itoa(exitAdvisories))
-		c.bash(t, exitAdvisories, c.dir, script)
-		c.wantCalls(t, listSpecs, "audit --ignore ci/audit-ignore.yaml clusters/dev.yaml")
-	}
+	c.wantCalls(t, append(want, "plan clusters/ --detailed-exitcode -o markdown")...)
 	if _, err := audit.ReadExceptions(repositoryRoot + "/examples/gitops/ci/audit-ignore.yaml"); err != nil {
 		t.Error(err)
 	}
 }
 
-// GitHub's default is to cancel a waiting job when another one arrives, so a repair would cancel an up.
-func TestPipelineQueuesJobsThatChangeClusters(t *testing.T) {
-	github, _ := pipelines(t)
-	for _, job := range []string{"up", "rotate", "repair"} {
-		concurrency := github["jobs"].(map[string]any)[job].(map[string]any)["concurrency"].(map[string]any)
-		if concurrency["group"] != "clusters" || concurrency["queue"] != "max" {
-			t.Errorf("%s has the concurrency %v", job, concurrency)
-		}
-	}
-}
-
 func TestPipelineRetriesALockedCluster(t *testing.T) {
 	for code, attempts := range map[int]int{exitLocked: 3, exitFailed: 1} {
-		c := newCheckout(t, strconv.Itoa(code))
+		c := newCheckout(t, strconv.Itoa(code)).planned(t)
 		c.bash(t, code, c.dir, "ci/pipeline.sh up")
-		c.wantCalls(t, append([]string{listSpecs}, slices.Repeat([]string{upDev}, attempts)...)...)
+		c.wantCalls(t, slices.Repeat([]string{listSpecs, upDev}, attempts)...)
 	}
 }
 
 func TestPipelineCommitsNothingWithABucket(t *testing.T) {
-	c := newCheckout(t, "0")
+	c := newCheckout(t, "0").planned(t)
 	c.bash(t, 0, c.dir, playInBucket+"=1 ci/pipeline.sh up; ci/pipeline.sh save-state")
 	if got := c.pushed(t); !strings.HasPrefix(got, "specs") {
 		t.Errorf("pushed\n%s", got)
@@ -354,7 +237,7 @@ func TestPipelineCommitsNothingWithABucket(t *testing.T) {
 
 func TestPipelineStopsOnABadInstallation(t *testing.T) {
 	c := newCheckout(t, "0")
-	if out := c.bash(t, 1, c.dir, "SSH_PRIVATE_KEY= ci/pipeline.sh up"); !strings.Contains(out, "SSH_PRIVATE_KEY: is not set") {
+	if out := c.bash(t, 1, c.dir, "SSH_PRIVATE_KEY= ci/pipeline.sh up"); !strings.Contains(out, "SSH_PRIVATE_KEY is not set") {
 		t.Errorf("without a key: %s", out)
 	}
 	if out := c.bash(t, 1, c.dir, "echo >>../release.tar.gz; ci/pipeline.sh up"); !strings.Contains(out, "did NOT match") {
@@ -378,130 +261,33 @@ func TestPipelineRollsStagingFirstAndSkipsTheBase(t *testing.T) {
 	if want := "clusters/prod.yaml: valid, cluster prod, Kubernetes v1.36.8\nclusters/staging.yaml: valid, cluster staging, Kubernetes v1.36.8\n"; !strings.HasSuffix(checked, want) {
 		t.Errorf("after a change to the base:\n%s", checked)
 	}
-	c.bash(t, 0, c.dir, "ci/pipeline.sh up; ci/pipeline.sh backup")
-	c.wantCalls(t, "spec validate clusters/", listSpecs, "up clusters/staging.yaml clusters/prod.yaml --yes --fail-fast",
+	c.bash(t, 0, c.dir, "ci/pipeline.sh plan; ci/pipeline.sh up; ci/pipeline.sh backup")
+	c.wantCalls(t, "spec validate clusters/", planAll, listSpecs, "up clusters/staging.yaml clusters/prod.yaml --plan ~/plan.json --yes --fail-fast",
 		listSpecs, "etcd backup --prune clusters/staging.yaml", "etcd backup --prune clusters/prod.yaml")
 	c.bash(t, exitUsage, c.dir, "rm clusters/prod.yaml clusters/staging.yaml; ci/pipeline.sh backup")
 }
 
-func TestFailedPlanIsStillCommented(t *testing.T) {
-	github, gitlab := pipelines(t)
-	c := newCheckout(t, "4").request(t)
-	scripts := githubScripts(t, github, "plan")
-	c.bash(t, 4, c.dir, scripts[1])
-	c.bash(t, 0, c.dir, scripts[2]) // if: always()
-	c = newCheckout(t, "4").request(t)
-	c.bash(t, 4, c.dir, gitlabScript(gitlab, "plan")[0])
-	c.bash(t, 0, c.dir, gitlabScript(gitlab, "plan")[1])
-	if calls := c.called(t); len(calls) != 3 || !strings.HasPrefix(calls[1], "curl") {
-		t.Errorf("called %q", calls)
-	}
-}
-
-func TestGitLabPipelineDoesWhatThePageSays(t *testing.T) {
-	_, gitlab := pipelines(t)
-	c := newCheckout(t, "0").request(t)
-	c.bash(t, 0, c.dir, gitlabScript(gitlab, "check")[0])
-	c.bash(t, 0, c.dir, strings.Join(gitlabScript(gitlab, "plan"), "\n"))
-	c.wantCalls(t, "spec validate clusters/", "plan clusters/ -o markdown",
-		"curl --silent --show-error --fail --header @- --data-urlencode body@plan.md https://gitlab.example/api/v4/projects/3/merge_requests/7/notes",
-		"PRIVATE-TOKEN: t0ken") // by standard input, not as an argument
-
-	c = newCheckout(t, "0")
-	for _, s := range gitlabScript(gitlab, "up") {
-		c.bash(t, 0, c.dir, s)
-	}
-	c.wantCalls(t, listSpecs, upDev)
-	if got := c.pushed(t); !strings.Contains(got, "[skip ci]") || !strings.Contains(got, "journal.jsonl") {
-		t.Errorf("pushed\n%s", got)
-	}
-
-	c = newCheckout(t, "2")
-	c.bash(t, 2, c.dir, gitlabScript(gitlab, "drift")[0])
-	c.wantCalls(t, "plan clusters/ --detailed-exitcode -o markdown")
-}
-
 // TestTheStateOfEveryRunArrives: jobs wait with the commit that they were begun for, and others push while one runs.
 func TestTheStateOfEveryRunArrives(t *testing.T) {
-	github, gitlab := pipelines(t)
-	first := github["jobs"].(map[string]any)["up"].(map[string]any)["steps"].([]any)[0].(map[string]any)
-	if with, _ := first["with"].(map[string]any); with["ref"] != "${{ github.ref }}" {
-		t.Errorf("GitHub checks out %v, which is an old commit in a job that has waited", with["ref"])
+	const identity, work, keep = "clusters/.clusterctl/dev/identity.json", "ci/pipeline.sh rotate", "ci/pipeline.sh save-state"
+	c := newCheckout(t, "0")
+	waiting, other := c.another(t, "waiting"), c.another(t, "other")
+	do := func(c *checkout, steps ...string) { c.bash(t, 0, c.dir, strings.Join(steps, "\n")) }
+	do(c, work, keep, keep)
+	do(waiting, "git checkout --quiet --detach", work)
+	do(other, work, keep)
+	do(waiting, keep)
+	if got := c.bash(t, 0, c.origin, "git show main:clusters/.clusterctl/dev/journal.jsonl"); strings.Count(got, `"started"`) != 3 || strings.Contains(got, "<<<") {
+		t.Errorf("the journal has\n%s", got)
 	}
-	pipelines := map[string][]string{"GitHub": append([]string{"git fetch --quiet && git checkout --quiet -B main origin/main"}, githubScripts(t, github, "up")...)}
-	job := gitlabLines(gitlab, "up", "before_script", "script")
-	pipelines["GitLab"] = append(job[:len(job)-2], gitlabLines(gitlab, "up", "after_script")...) // as if it were canceled
-	const identity = "clusters/.clusterctl/dev/identity.json"
-	for name, steps := range pipelines {
-		t.Run(name, func(t *testing.T) {
-			c := newCheckout(t, "0")
-			waiting, other := c.another(t, "waiting"), c.another(t, "other")
-			do := func(c *checkout, steps ...string) {
-				for _, s := range steps {
-					c.bash(t, 0, c.dir, s)
-				}
-			}
-			work, keep := steps[:len(steps)-1], steps[len(steps)-1]
-			do(c, steps...)
-			do(waiting, work...)
-			do(other, steps...)
-			do(waiting, keep)
-			if got := c.bash(t, 0, c.origin, "git show main:clusters/.clusterctl/dev/journal.jsonl"); strings.Count(got, `"started"`) != 3 || strings.Contains(got, "<<<") {
-				t.Errorf("the journal has\n%s", got)
-			}
-			do(waiting, work...)
-			do(waiting, "echo ours >"+identity)
-			do(other, work...)
-			do(other, "echo theirs >"+identity, keep)
-			c.bash(t, 1, waiting.dir, keep)
-			if got := c.bash(t, 0, c.origin, "git show main:"+identity+" state-12:"+identity); got != "theirs\nours\n" {
-				t.Errorf("of two identities Git has\n%s", got)
-			}
-		})
+	if got := c.pushed(t); !strings.Contains(got, "[skip ci]") {
+		t.Errorf("pushed\n%s", got)
 	}
-}
-
-// TestEveryFileOfASpecBeginsAnUp: specs name files beside them, and a merge may change these alone.
-func TestEveryFileOfASpecBeginsAnUp(t *testing.T) {
-	github, gitlab := pipelines(t)
-	filters := map[string]any{
-		"GitHub": github["on"].(map[string]any)["push"].(map[string]any)["paths"],
-		"GitLab": gitlab["up"].(map[string]any)["rules"].([]any)[0].(map[string]any)["changes"],
-	}
-	// Both match a path as a whole: * is within a folder, ** any number of them.
-	glob := strings.NewReplacer(".", `\.`, "**/", "(.*/)?", "**", ".*", "*", "[^/]*")
-	for name, filter := range filters {
-		for path, want := range map[string]bool{
-			"clusters/dev.yaml": true, "clusters/prod.yml": true, "clusters/rbac/a.yaml": true, "clusters/pki/ca.crt": true, "README.md": false,
-		} {
-			begins := false
-			for _, pattern := range filter.([]any) { // the last one that matches decides
-				pattern, not := strings.CutPrefix(pattern.(string), "!")
-				if regexp.MustCompile("^" + glob.Replace(pattern) + "$").MatchString(path) {
-					begins = !not
-				}
-			}
-			if begins != want {
-				t.Errorf("%s: a merge of %s begins an up: %t, want %t", name, path, begins, want)
-			}
-		}
-	}
-}
-
-// TestNoPullRequestGetsAKey: whoever writes one writes what runs in its pipeline.
-func TestNoPullRequestGetsAKey(t *testing.T) {
-	github, gitlab := pipelines(t)
-	if github["env"] != nil || gitlab["variables"] != nil {
-		t.Error("every job has the same variables")
-	}
-	for name, job := range github["jobs"].(map[string]any) {
-		text, err := yaml.Marshal(job)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if open := strings.Contains(string(text), "'pull_request'"); open == strings.Contains(string(text), "secrets.") || open == strings.Contains(string(text), "environment: clusters") {
-			t.Errorf("job %s:\n%s", name, text)
-		}
+	do(waiting, work, "echo ours >"+identity)
+	do(other, work, "echo theirs >"+identity, keep)
+	c.bash(t, 1, waiting.dir, keep)
+	if got := c.bash(t, 0, c.origin, "git show main:"+identity+" state-12:"+identity); got != "theirs\nours\n" {
+		t.Errorf("of two identities Git has\n%s", got)
 	}
 }
 

@@ -1,110 +1,200 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"os/signal"
 	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 )
 
-func TestPipelineOnGitLabPlansTheMergeResult(t *testing.T) {
-	_, gitlab := pipelines(t)
+// playRun runs a script in place of a command's work. If the script uses $JOB, which is the process of the job, playRun then
+// requires exactly one SIGTERM, and takes a moment to stop.
+func playRun(script string) error {
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, syscall.SIGTERM)
+	cmd := exec.Command("bash", "-ec", script) //nolint:noctx // The process ends with this command.
+	cmd.Env, cmd.Stderr = append(os.Environ(), fmt.Sprint("JOB=", os.Getppid())), os.Stderr
+	if err := cmd.Run(); err != nil || !strings.Contains(script, "$JOB") {
+		return err
+	}
+	select {
+	case <-signals:
+	case <-time.After(time.Minute):
+		return errors.New("no signal has arrived")
+	}
+	select {
+	case <-signals:
+		return errors.New("a second signal has arrived")
+	case <-time.After(time.Second):
+		return nil
+	}
+}
+
+func TestPipelineAppliesOnlyTheSavedPlan(t *testing.T) {
+	const noPlan = "there is no saved plan for this content of clusters/"
 	c := newCheckout(t, "0")
-	commits := strings.Fields(c.bash(t, 0, c.dir, `commit() { git add --all; git -c user.name=x -c user.email=x@example.com commit --quiet --message change; git rev-parse HEAD; }
-git checkout --quiet -b change
-echo requested >clusters/requested; echo 'exit 9' >ci/pipeline.sh; mkdir clusters/.clusterctl; echo forged >clusters/.clusterctl/forged
-commit
-git push --quiet origin HEAD:refs/merge-requests/7/head
-git checkout --quiet main
-echo newer >clusters/newer
-commit`))
-	c.env = append(c.env, "COMMIT="+commits[0], "CI_COMMIT_SHA="+commits[1])
-	c.bash(t, 0, c.dir, gitlabScript(gitlab, "plan")[0])
-	c.wantCalls(t, "plan clusters/ -o markdown")
+	c.env = append(c.env, playInBucket+"=1")
+	author := c.another(t, "author")
+	up := func(code int, before string) {
+		t.Helper()
+		author.bash(t, 0, author.dir, before+"; git push --quiet origin main")
+		if out := c.bash(t, code, c.dir, "git reset --quiet --hard; ci/pipeline.sh up"); strings.Contains(out, noPlan) != (code == 1) {
+			t.Errorf("after %s:\n%s", before, out)
+		}
+	}
+	up(1, "true")
+	c.env = author.request(t, "echo '# reviewed' >>clusters/dev.yaml").env
+	c.bash(t, 1, c.dir, "COMMIT=other ci/pipeline.sh plan")
+	c.bash(t, exitUnreachable, c.dir, playCode+"=4 ci/pipeline.sh plan; test -s plan.md")
+	up(1, "git merge --quiet --squash change; git commit --quiet --message squashed")
+	up(1, "git revert --no-edit HEAD")
+	c.planned(t)
+	up(1, "git merge --quiet --squash change; echo '# later' >>clusters/dev.yaml; git commit --quiet --all --message later")
+	up(1, `git push --quiet origin "$(git ls-remote origin 'refs/clusterctl-plans/*' | cut -f1 | xargs -I{} sh -c 'git fetch --quiet origin {}; echo {}'):refs/clusterctl-plans/$(git ls-files --stage clusters | git hash-object --stdin)"`)
+	up(0, "git checkout change clusters; git commit --quiet --message reviewed")
+	up(0, "echo >README; git add README; git commit --quiet --message unrelated")
+	c.bash(t, 0, c.dir, "DEADLINE_MINUTES=5 ci/pipeline.sh up")
+	if calls := c.called(t); len(calls) != 6 || calls[1] != upDev || !strings.HasPrefix(calls[5], upDev+" --deadline 20") {
+		t.Errorf("called %q", calls)
+	}
+}
+
+func TestPipelinePlansTheMergeResultWithTheScriptsOfMain(t *testing.T) {
+	c := newCheckout(t, "0").request(t, "echo requested >clusters/requested; echo 'exit 9' >ci/pipeline.sh; mkdir clusters/.clusterctl; echo forged >clusters/.clusterctl/forged")
+	c.bash(t, 0, c.dir, "echo newer >clusters/newer; git add --all; git commit --quiet --message newer; git push --quiet origin main; git reset --quiet --hard HEAD^; ci/pipeline.sh plan")
+	c.wantCalls(t, planAll)
 	c.bash(t, 0, c.dir, "test -e clusters/requested; test -e clusters/newer; test ! -e clusters/.clusterctl/forged")
 }
 
-func TestPipelinesLeaveTimeToSaveTheState(t *testing.T) {
-	var gitlab map[string]struct {
-		Timeout     time.Duration
-		Variables   map[string]string
-		AfterScript []string `yaml:"after_script"`
+func TestPipelineRunsNoProxyCommandThatARequestChanged(t *testing.T) {
+	c := newCheckout(t, "real")
+	c.bash(t, 0, c.dir, `echo '{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3},
+  provider: {ssh: {proxyCommand: [echo, reviewed]}}, controlPlane: {hosts: [{name: cp, address: 192.0.2.1}]}}}' >clusters/dev.yaml
+git commit --quiet --all --message proxy; git push --quiet origin main`)
+	c.request(t, "sed -i s/reviewed/changed/ clusters/dev.yaml")
+	if out := c.bash(t, exitUsage, c.dir, "ci/pipeline.sh plan"); !strings.Contains(out, "proxyCommand runs a program, and is new or differs") {
+		t.Error(out)
 	}
+}
+
+func TestPipelineWritesNoSecretThroughALinkOfARequest(t *testing.T) {
+	c := newCheckout(t, "0")
+	c.bash(t, 0, c.dir, `sed -i "s|^secret_files=(|& 'TOKEN clusters/secrets/token'|" ci/pipeline.sh; git commit --quiet --all --message secret; git push --quiet origin main`)
+	c.request(t, "mkdir clusters/chart; touch clusters/chart/Chart.yaml; ln -s chart clusters/secrets")
+	if out := c.bash(t, 1, c.dir, "TOKEN=x ci/pipeline.sh plan"); !strings.Contains(out, "leads through a symbolic link") {
+		t.Error(out)
+	}
+}
+
+func TestPipelineStopsClusterctlAndLeavesNoSecret(t *testing.T) {
+	const writes = `test -s clusters/secrets/token; cd clusters/.clusterctl/dev; echo >admin.kubeconfig; echo >backups/new.db; `
+	for name, cancel := range map[string]string{
+		"NoCancel": "", "GitHub": "kill -INT $JOB; kill -TERM $JOB", "GitLab": "kill -TERM -- -$JOB", "Kill": "kill -KILL $JOB",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCheckout(t, "0")
+			c.env = append(c.env, "TOKEN=x", playScript+"="+writes+cancel)
+			out := c.bash(t, 0, c.dir, `sed -i "s|^secret_files=(|& 'TOKEN clusters/secrets/token'|" ci/pipeline.sh
+mkdir -p clusters/.clusterctl/dev/backups; touch -d yesterday clusters/.clusterctl/dev/backups/old.db
+setsid --wait env --default-signal ci/pipeline.sh rotate || echo failed
+ci/pipeline.sh save-state; find "$RUNNER_TEMP" clusters/secrets clusters/.clusterctl/dev/{backups,*.kubeconfig} -type f 2>/dev/null || true`)
+			if strings.Contains(out, "failed\n") != (cancel != "") || strings.Contains(out, "signal has arrived") || !strings.HasSuffix(out, "old.db\n") || strings.Count(out, "clusters/") != 1 || strings.Contains(out, c.temp) {
+				t.Errorf("the job's output and its remaining files:\n%s", out)
+			}
+			if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
+				t.Errorf("the state that clusterctl wrote after the signal was not pushed:\n%s", got)
+			}
+		})
+	}
+}
+
+func TestPipelineKeepsTheStateIfPushesFail(t *testing.T) {
+	const job = "ci/pipeline.sh rotate; ci/pipeline.sh save-state"
+	c := newCheckout(t, "0")
+	reject := func(pattern string) {
+		c.bash(t, 0, c.origin, `printf '#!/bin/sh\n! grep -q `+pattern+`\n' >hooks/pre-receive; chmod +x hooks/pre-receive`)
+	}
+	runs := func(want int, branch string) {
+		t.Helper()
+		if got := c.bash(t, 0, c.origin, "git show "+branch+":clusters/.clusterctl/dev/journal.jsonl"); strings.Count(got, `"started"`) != want {
+			t.Errorf("want %d runs in the journal of %s:\n%s", want, branch, got)
+		}
+	}
+	c.bash(t, 1, c.dir, "git config remote.origin.pushurl /nowhere; trap 'git config --unset remote.origin.pushurl' EXIT; ci/pipeline.sh rotate")
+	c.bash(t, 0, c.dir, "test ! -e $"+playCalls)
+	reject("heads/main")
+	c.bash(t, 0, c.dir, job)
+	fresh := c.another(t, "fresh")
+	fresh.bash(t, 0, fresh.dir, job)
+	runs(2, "clusterctl-state")
+
+	reject("heads")
+	c.bash(t, 1, c.dir, job)
+	reject("nothing")
+	c.bash(t, 0, c.dir, "git checkout --quiet --force -B main origin/main; git clean -qffdx; "+job)
+	runs(4, "main")
+
+	fresh.bash(t, 0, fresh.dir, "echo '# unreviewed' >>ci/pipeline.sh; git commit --quiet --all --message edit; git push --quiet origin HEAD:clusterctl-state")
+	if out := c.bash(t, 1, c.dir, job); !strings.Contains(out, "changes files outside clusters/.clusterctl") {
+		t.Error(out)
+	}
+}
+
+// TestPipelineConfigurations covers the settings that act and gitlab-ci-local ignore.
+func TestPipelineConfigurations(t *testing.T) {
 	var github struct {
+		On   struct{ Push struct{ Paths []string } }
 		Jobs map[string]struct {
-			Minutes int `yaml:"timeout-minutes"`
-			Steps   []struct {
-				Run     string
+			Environment string
+			Minutes     int `yaml:"timeout-minutes"`
+			Concurrency struct{ Queue string }
+			Steps       []struct {
+				Env     map[string]string
 				Minutes int `yaml:"timeout-minutes"`
 			}
 		}
+	}
+	var gitlab map[string]struct {
+		Tags       []string
+		Timeout    time.Duration
+		Variables  map[string]string
+		Group      string            `yaml:"resource_group"`
+		AutoCancel map[string]string `yaml:"auto_cancel"`
 	}
 	text, err := os.ReadFile(gitopsExample + ".gitlab-ci.yml")
 	noError(t, err, yaml.Unmarshal(text, &gitlab))
 	text, err = os.ReadFile(gitopsExample + ".github/workflows/clusters.yaml")
 	noError(t, err, yaml.Unmarshal(text, &github))
-	checked := 0
-	for name, job := range gitlab {
-		if strings.Contains(strings.Join(job.AfterScript, " "), "save-state") {
-			script, err := time.ParseDuration(job.Variables["RUNNER_SCRIPT_TIMEOUT"])
-			if checked++; err != nil || script+10*time.Minute > job.Timeout {
-				t.Errorf("GitLab job %s: the script may take %s of %s, error %v", name, script, job.Timeout, err)
-			}
-		}
+	run, up := github.Jobs["run"], gitlab["up"]
+	script, _ := time.ParseDuration(up.Variables["RUNNER_SCRIPT_TIMEOUT"])
+	deadline := func(variables map[string]string) time.Duration {
+		d, err := time.ParseDuration(variables["DEADLINE_MINUTES"] + "m")
+		noError(t, err)
+		return d
 	}
-	for name, job := range github.Jobs {
-		for i, step := range job.Steps {
-			if strings.Contains(step.Run, "save-state") {
-				checked++
-				if work := job.Steps[i-1].Minutes; work == 0 || work > 360 || work+10 > job.Minutes {
-					t.Errorf("GitHub job %s: the work may take %d of %d minutes", name, work, job.Minutes)
-				}
-			}
-		}
-	}
-	if checked < 4 {
-		t.Errorf("found only %d jobs that save the state", checked)
-	}
-}
-
-func TestPipelineJobsWithCredentialsHaveTheSameSecrets(t *testing.T) {
-	text, err := os.ReadFile(gitopsExample + ".github/workflows/clusters.yaml")
-	noError(t, err)
-	jobs := strings.Count(string(text), "environment: clusters")
-	for _, secret := range regexp.MustCompile(`secrets\.\w+`).FindAllString(string(text), -1) {
-		if n := strings.Count(string(text), secret); n != jobs {
-			t.Fatalf("%d of %d jobs have %s", n, jobs, secret)
-		}
-	}
-}
-
-func TestPipelineOnGitLabCancelsNoWaitingJob(t *testing.T) {
-	if _, gitlab := pipelines(t); fmt.Sprint(gitlab["workflow"]) != "map[auto_cancel:map[on_new_commit:none]]" {
-		t.Errorf("workflow: %v", gitlab["workflow"])
-	}
-}
-
-func TestPipelinesRunNoProxyCommandThatARequestChanged(t *testing.T) {
-	github, gitlab := pipelines(t)
-	for name, job := range map[string]string{
-		"GitHub": "git merge --quiet --no-ff --message merge change\n" + strings.Join(githubScripts(t, github, "plan")[:2], "\n"),
-		"GitLab": gitlabScript(gitlab, "plan")[0],
+	open, _, _ := strings.Cut(string(text), "\n  run:\n")
+	unknownSchedule := slices.ContainsFunc(regexp.MustCompile(`cron: (".*")`).FindAllStringSubmatch(string(text), -1), func(m []string) bool { return !strings.Contains(string(text), m[1]+`: "`) })
+	for claim, holds := range map[string]bool{
+		"a pull request gets no secret":      !strings.Contains(open, "secrets.") && !strings.Contains(open, "environment:") && run.Environment == "clusters" && gitlab["check"].Tags == nil,
+		"a new job cancels none that waits":  run.Concurrency.Queue == "max" && gitlab["workflow"].AutoCancel["on_new_commit"] == "none",
+		"jobs run one at a time":             up.Group != "" && gitlab["rotate"].Group == up.Group && gitlab["repair"].Group == up.Group && gitlab["drift"].Group == up.Group,
+		"time remains to save the state":     run.Steps[1].Minutes+20 <= run.Minutes && script > 0 && script+20*time.Minute <= up.Timeout,
+		"the deadline precedes the timeout":  deadline(run.Steps[1].Env)+time.Hour <= time.Duration(run.Steps[1].Minutes)*time.Minute && deadline(up.Variables)+time.Hour <= script,
+		"every file of a spec starts up":     slices.Equal(github.On.Push.Paths, []string{"clusters/**", "ci/**", "!clusters/.clusterctl/**"}),
+		"every schedule on GitHub has a job": !unknownSchedule,
 	} {
-		c := newCheckout(t, "real")
-		c.env = append(c.env, "GIT_AUTHOR_NAME=x", "GIT_COMMITTER_NAME=x", "EMAIL=x@example.com")
-		out := c.bash(t, exitUsage, c.dir, `echo '{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3},
-  provider: {ssh: {proxyCommand: [echo, reviewed]}}, controlPlane: {hosts: [{name: cp, address: 192.0.2.1}]}}}' >clusters/dev.yaml
-git commit --quiet --all --message proxy; git push --quiet origin main; CI_COMMIT_SHA=$(git rev-parse HEAD)
-git checkout --quiet -b change; sed -i s/reviewed/changed/ clusters/dev.yaml; echo 'exit 9' >ci/pipeline.sh
-git commit --quiet --all --message change; git push --quiet origin HEAD:refs/merge-requests/7/head; COMMIT=$(git rev-parse HEAD)
-git checkout --quiet main; trap 'cat plan.md' EXIT
-`+job)
-		if !strings.Contains(out, "proxyCommand runs a program, and is new or differs") {
-			t.Errorf("%s: %s", name, out)
+		if !holds {
+			t.Errorf("it is not true that %s", claim)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 func TestPipelinePushesOnlyTheState(t *testing.T) {
 	c := newCheckout(t, "0")
-	c.bash(t, 0, c.dir, `ci/pipeline.sh up
+	c.bash(t, 0, c.dir, `ci/pipeline.sh rotate
 mkdir clusters/secrets
 for file in secrets/license staged known_hosts .clusterctl/hook-output .clusterctl/dev/admin.conf; do echo CANARY >>"clusters/$file"; done
 git add clusters/staged

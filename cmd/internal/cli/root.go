@@ -123,7 +123,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 	group("Access and security:", newKubeconfigCommand(o()), newSSHCommand(o()), newCertsCommand(o()), newAuditCommand(o()))
 	group("Backups and state:", newEtcdCommand(o()), newStateCommand(o()), newUnlockCommand(o()))
 	group("Diagnostics:", newHistoryCommand(o()), newSupportBundleCommand(o()), newConformanceCommand(o()))
-	group("Specs and bundles:", newSpecCommand(s, o()), newBundleCommand(s))
+	group("Specs and bundles:", newSpecCommand(s, o()), newBundleCommand(s), newPipelineCommand(s))
 	root.AddCommand(newVersionCommand(s, release.Supported))
 }
 

@@ -8,60 +8,222 @@ set -euo pipefail
 url=https://downloads.example.com/clusterctl-v1.0.0-linux-amd64.tar.gz
 sha256=0000000000000000000000000000000000000000000000000000000000000000
 
-# The binary and the credentials live in a directory that is deleted when the job ends.
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+# Each entry names a CI secret, and the file that a job writes it to. ~ is the job's temporary home directory.
+secret_files=(
+  'SSH_PRIVATE_KEY ~/.ssh/id_ed25519'
+)
 
-# GitHub passes a missing secret as an empty variable, which Pulumi would use as the passphrase.
-[ -n "${PULUMI_CONFIG_PASSPHRASE:-}" ] || unset PULUMI_CONFIG_PASSPHRASE
+job=${1:-}
+state=clusters/.clusterctl
+state_branch=clusterctl-state
+branch=${GITHUB_REF_NAME:-${CI_COMMIT_BRANCH:-$(git branch --show-current)}}
+# This link leads to the job's temporary directory, so that save-state can clean up after a killed job.
+work_link=$(git rev-parse --absolute-git-dir)/clusterctl-job
+work='' canceled='' arguments=() specs=()
+export GIT_{AUTHOR,COMMITTER}_NAME=clusterctl GIT_{AUTHOR,COMMITTER}_EMAIL=clusterctl@example.com
+
+fail() {
+  echo "$*" >&2
+  exit 1
+}
+
+pause() {
+  sleep "${RETRY_SECONDS:-60}" >/dev/null 2>&1 &
+  wait $! || kill $! # A signal ends the wait.
+}
+
+# --- The job's files and processes
 
 install_clusterctl() {
+  work=$(mktemp -d "${RUNNER_TEMP:-${TMPDIR:-/tmp}}/clusterctl.XXXXXX")
+  touch "$work/started" "$work/written"
+  ln -s "$work" "$work_link"
   curl --silent --show-error --fail --location --retry 3 --output "$work/clusterctl.tar.gz" "$url"
   echo "$sha256  $work/clusterctl.tar.gz" | sha256sum --check --quiet
   tar -xzf "$work/clusterctl.tar.gz" -C "$work" bin/clusterctl
 }
 
-install_credentials() (
-  umask 077
-  mkdir "$work/.ssh" "$work/.docker"
-  printf '%s\n' "${SSH_PRIVATE_KEY:?is not set: add it as a CI secret}" >"$work/.ssh/id_ed25519"
-  if [ -f clusters/known_hosts ]; then
-    cp clusters/known_hosts "$work/.ssh/"
-  fi
-  if [ -n "${REGISTRY_CONFIG:-}" ]; then
-    printf '%s\n' "$REGISTRY_CONFIG" >"$work/.docker/config.json"
-  fi
-)
-
-clusterctl() {
-  env -u SSH_PRIVATE_KEY -u REGISTRY_CONFIG HOME="$work" "$work/bin/clusterctl" "$@"
+install_credentials() {
+  local entry name path
+  [ -z "${REGISTRY_CONFIG:-}" ] || secret_files+=('REGISTRY_CONFIG ~/.docker/config.json')
+  for entry in "${secret_files[@]}"; do
+    name=${entry%% *} path=${entry#* }
+    path=${path/#\~/$work}
+    [ -n "${!name:-}" ] || fail "$name is not set: add it as a CI secret"
+    # A pull request must not redirect a secret with a symbolic link.
+    if [ -e "$path" ] || [[ $path != "$work"/* && $(realpath -m "$path") != "$(pwd -P)/$path" ]]; then
+      fail "cannot write $name to $path, which exists or leads through a symbolic link"
+    fi
+    echo "$path" >>"$work/written"
+    printf '%s\n' "${!name}" | install -D -m 600 /dev/stdin "$path"
+    unset "$name"
+  done
+  [ ! -f clusters/known_hosts ] || install -D -m 600 clusters/known_hosts "$work/.ssh/known_hosts"
+  # GitHub passes a missing secret as an empty variable, which Pulumi would use as the passphrase.
+  [ -n "${PULUMI_CONFIG_PASSPHRASE:-}" ] || unset PULUMI_CONFIG_PASSPHRASE
 }
+
+# Runs clusterctl in its own process group, so that it gets exactly one signal. A second one would end it at once.
+clusterctl() {
+  local code=0 pid
+  [ -z "$canceled" ] || return 130
+  set -m
+  env -u PUSH_TOKEN -u COMMENT_TOKEN HOME="$work" flock --no-fork "$work/running" "$work/bin/clusterctl" "$@" </dev/null &
+  pid=$!
+  set +m
+  echo "$pid" >"$work/pid"
+  wait "$pid" || code=$?
+  rm -f "$work/pid"
+  return "$code"
+}
+
+# Asks a running clusterctl to stop, and waits until it has saved its state.
+stop_clusterctl() {
+  if [ -e "$work/pid" ] && ! flock --nonblock "$work/running" true; then
+    mv "$work/pid" "$work/stopping"
+    kill -TERM "$(cat "$work/stopping")" || true
+  fi
+  flock --timeout 480 "$work/running" true || echo "clusterctl has not stopped after 8 minutes" >&2
+}
+
+# Deletes the credentials, and the kubeconfigs and snapshots that the job has written.
+clean_up() {
+  [ -L "$work_link" ] || return 0
+  work=$(readlink "$work_link")
+  if [ -d "$work" ]; then
+    stop_clusterctl
+    xargs -d '\n' rm -f -- <"$work/written"
+    [ ! -d "$state" ] || find "$state" -type f -newer "$work/started" \( -name '*.kubeconfig' -o -path "$state/*/backups/*" \) -delete
+    rm -rf "$work"
+  fi
+  rm "$work_link"
+}
+
+# --- The repository
+
+# Runs a Git command against the repository's server. The token reaches Git through the environment.
+remote() {
+  local command=$1 login=()
+  shift
+  # shellcheck disable=SC2016
+  [ -z "${PUSH_TOKEN:-}" ] || login=(-c credential.helper= -c 'credential.helper=!printf "username=x-access-token\npassword=%s\n" "$PUSH_TOKEN" #')
+  GIT_TERMINAL_PROMPT=0 git "${login[@]}" "$command" --quiet "${PUSH_URL:-origin}" "$@"
+}
+
+has_ref() { git rev-parse --quiet --verify "$1" >/dev/null; }
+
+merge() {
+  if ! git merge --quiet --autostash --message "State of the clusters [skip ci]" "$1" >&2; then
+    git merge --abort 2>/dev/null || true
+    echo "cannot merge $2; resolve the conflict on $branch" >&2
+    return 1
+  fi
+}
+
+# Updates the checkout to the branch's tip, with the state that earlier jobs could not push there.
+pull() {
+  remote fetch --prune "+refs/heads/$branch:refs/clusterctl/tip" "+refs/heads/$state_branch*:refs/clusterctl/state*" || return
+  merge refs/clusterctl/tip "the branch $branch" || return
+  if has_ref refs/clusterctl/state; then
+    if ! git diff --quiet refs/clusterctl/tip...refs/clusterctl/state -- . ":(exclude)$state"; then
+      echo "the branch $state_branch changes files outside $state, which nobody has reviewed" >&2
+      return 1
+    fi
+    merge refs/clusterctl/state "the branch $state_branch" || return
+  fi
+  ! has_ref refs/unpushed-state || merge refs/unpushed-state "the state that an earlier job left in refs/unpushed-state on this runner"
+}
+
+# Commits and pushes a state that is kept in Git. A state in a bucket leaves nothing to commit.
+# Only the files that clusterctl lists in the state's .gitignore are added. Other files in clusters/ may hold secrets.
+save_state() {
+  local attempt rescue=state-${GITHUB_RUN_ID:-${CI_JOB_ID:-$$}}
+  [ -f "$state/.gitignore" ] || return 0
+  git add --all -- "$state" || return
+  git diff --cached --quiet -- "$state" || git commit --quiet --message "State of the clusters [skip ci]" -- "$state" || return
+  [ -n "$(git rev-list -1 HEAD --not --remotes --glob='refs/clusterctl/*' -- "$state")" ] || return 0
+  git update-ref refs/unpushed-state HEAD
+  for attempt in 1 2 3; do
+    if pull && { remote push "HEAD:refs/heads/$branch" 2>/dev/null || remote push "HEAD:refs/heads/$state_branch"; }; then
+      git update-ref refs/clusterctl/pushed HEAD
+      git update-ref -d refs/unpushed-state
+      return 0
+    fi
+    [ "$attempt" -eq 3 ] || pause
+  done
+  remote push "HEAD:refs/heads/$rescue" || fail "cannot push the state; the next job in this checkout pushes it from refs/unpushed-state"
+  git update-ref -d refs/unpushed-state
+  fail "cannot push the state to $branch: merge the branch $rescue"
+}
+
+# --- Saved plans
+
+# A plan belongs to the content of clusters/, so it survives a squash or a rebase, but no further change.
+plan_id() { git ls-files --stage -- clusters ":(exclude)$state" | git hash-object --stdin; }
+
+# Anyone who can push can write a plan's reference, but only a job has the key of this checksum.
+plan_checksum() {
+  { plan_id && cat "$work/plan.json" && printf %s "${CLUSTERCTL_AGE_IDENTITY:?is not set: add it as a CI secret}"; } | sha256sum | cut -c-64
+}
+
+save_plan() {
+  local tree checksum
+  checksum=$(plan_checksum)
+  tree=$(printf '100644 blob %s\tplan.json\n' "$(git hash-object -w "$work/plan.json")" | git mktree)
+  remote push "+$(git commit-tree -m "$checksum" "$tree"):refs/clusterctl-plans/$(plan_id)"
+}
+
+# The plan that was applied last stays valid, so that the up job can be repeated.
+load_plan() {
+  local name
+  for name in "$(plan_id)" applied; do
+    if remote fetch "+refs/clusterctl-plans/$name:refs/clusterctl/plan" 2>/dev/null && git show refs/clusterctl/plan:plan.json >"$work/plan.json" &&
+      [ "$(git log -1 --format=%s refs/clusterctl/plan)" = "$(plan_checksum)" ]; then
+      return 0
+    fi
+  done
+  fail "there is no saved plan for this content of clusters/: run the plan job on $branch without a request, review its plan, and run the up job"
+}
+
+# Replaces clusters/ with the result of merging the reviewed commit. The scripts and the state stay those of this branch.
+check_out_request() {
+  local tip merged
+  tip=$(git rev-parse HEAD)
+  remote fetch "$REQUEST_REF"
+  [ "$(git rev-parse FETCH_HEAD)" = "${COMMIT:-}" ] || fail "the request's last commit is $(git rev-parse FETCH_HEAD), not the reviewed commit ${COMMIT:-}"
+  merge FETCH_HEAD "the request"
+  merged=$(git rev-parse HEAD)
+  git reset --quiet --hard "$tip"
+  git checkout --quiet --no-overlay "$merged" -- clusters ":(exclude)$state"
+}
+
+# --- Jobs
 
 # Exit code 5 means that another run holds the lock or has changed the state.
 retry() {
   local code attempt
   for attempt in 1 2 3; do
     code=0
-    clusterctl "$@" || code=$?
+    "$@" || code=$?
     if [ "$code" -ne 5 ] || [ "$attempt" -eq 3 ]; then
       return "$code"
     fi
-    sleep "${RETRY_SECONDS:-60}"
-    save_state && git pull --quiet --rebase --autostash origin "$(git branch --show-current)" || return
+    pause
+    save_state && pull || return
   done
 }
 
 # Sets the array specs to the clusters' files, without their bases. Files whose names start with "staging" come first.
 find_specs() {
-  local list spec others=()
-  list=$(clusterctl spec list clusters/)
+  local spec others=()
+  clusterctl spec list clusters/ >"$work/specs" || return
   specs=()
   while IFS= read -r spec; do
     case $spec in
     clusters/staging*) specs+=("$spec") ;;
     *) others+=("$spec") ;;
     esac
-  done <<<"$list"
+  done <"$work/specs"
   specs+=("${others[@]}")
 }
 
@@ -75,57 +237,70 @@ for_each_spec() {
   return "$code"
 }
 
-# Commits and pushes a state that is kept in Git. A state in a bucket leaves nothing to commit.
-# Only the files that clusterctl lists in the state's .gitignore are added. Other files in clusters/ may hold secrets.
-save_state() {
-  local branch state=clusters/.clusterctl remote=${PUSH_URL:-origin}
-  export GIT_{AUTHOR,COMMITTER}_NAME=clusterctl GIT_{AUTHOR,COMMITTER}_EMAIL=clusterctl@example.com
-  branch=$(git branch --show-current)
-  if [ ! -f "$state/.gitignore" ] || [ -z "$(git status --porcelain --untracked-files=all -- "$state")" ]; then
-    return 0
-  fi
-  git add --all -- "$state" || return
-  git commit --quiet --message "State of the clusters [skip ci]" -- "$state" || return
-  if ! { git pull --quiet --rebase --autostash origin "$branch" && git push --quiet "$remote" "HEAD:$branch"; }; then
-    local rescue=state-${GITHUB_RUN_ID:-$CI_JOB_ID}
-    git rebase --abort 2>/dev/null || true
-    git push --quiet "$remote" "$branch:refs/heads/$rescue"
-    echo "cannot push the state to $branch: merge the branch $rescue" >&2
-    return 1
-  fi
+# Writes the plan to plan.md and to the job's log.
+show_plan() {
+  local code=0
+  clusterctl plan clusters/ "$@" -o markdown >plan.md || code=$?
+  cat plan.md
+  return "$code"
 }
 
-job=${1:-}
+# A retry pulls new commits, so it must load their plan and start with staging again.
+apply_plan() {
+  load_plan && find_specs && clusterctl up "${specs[@]}" --plan "$work/plan.json" --yes --fail-fast "${arguments[@]}"
+}
+
 case $job in
-check) install_clusterctl ;;
-plan | up | drift | backup | rotate | repair | audit)
-  install_clusterctl
-  install_credentials
-  ;;
-save-state) ;;
+check | plan | up | drift | backup | rotate | repair | audit | save-state) ;;
 *)
   echo "usage: $0 check|plan|up|drift|backup|rotate|repair|audit|save-state" >&2
   exit 3
   ;;
 esac
 
+clean_up # after a job that was killed
+if [ "$job" = save-state ]; then
+  save_state
+  exit
+fi
+if [ "$job" != check ]; then
+  # A job that has waited has an old commit, and possibly an old version of this script.
+  started_at=$(git rev-parse HEAD)
+  pull
+  git diff --quiet "$started_at" HEAD -- ci || exec ci/pipeline.sh "$job"
+fi
+trap 'trap "" INT TERM; canceled=yes; [ -z "$work" ] || stop_clusterctl' INT TERM
+trap 'trap "" INT TERM; clean_up' EXIT
+install_clusterctl
+case $job in
+plan)
+  mkdir "$work/trusted"
+  git archive HEAD | tar -x -C "$work/trusted"
+  [ -z "${REQUEST_REF:-}" ] || check_out_request
+  ;;
+up | rotate | repair)
+  remote push --dry-run "+HEAD:refs/heads/$state_branch" || fail "this job could not save the state: check PUSH_TOKEN"
+  # Bundles are large and hold no secret, so they stay in the runner's cache.
+  export CLUSTERCTL_CACHE=${CLUSTERCTL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/clusterctl}
+  ;;
+esac
+[ "$job" = check ] || install_credentials
+
 case $job in
 check) clusterctl spec validate clusters/ ;;
 plan)
-  # HEAD is the main branch, and clusters/ has the request's files. Commands, variables and private files must come from HEAD.
-  mkdir "$work/trusted"
-  git archive HEAD | tar -x -C "$work/trusted"
-  CLUSTERCTL_TRUSTED_CHECKOUT=$work/trusted clusterctl plan clusters/ -o markdown >plan.md
+  # The request's specs may use only the commands, variables and private files that this branch's specs use.
+  CLUSTERCTL_TRUSTED_CHECKOUT=$work/trusted show_plan --out "$work/plan.json"
+  save_plan
   ;;
 up)
-  # A retry pulls new commits, so it must start with staging again.
-  find_specs
-  retry up "${specs[@]}" --yes --fail-fast
+  [ -z "${DEADLINE_MINUTES:-}" ] || arguments=(--deadline "$(date -u -d "$DEADLINE_MINUTES minutes" +%FT%TZ)")
+  retry apply_plan
+  remote push +refs/clusterctl/plan:refs/clusterctl-plans/applied ":refs/clusterctl-plans/$(plan_id)"
   ;;
-drift) clusterctl plan clusters/ --detailed-exitcode -o markdown >plan.md ;;
+drift) show_plan --detailed-exitcode ;;
 backup) for_each_spec clusterctl etcd backup --prune ;;
-rotate) for_each_spec retry certs rotate --certificates-only --yes ;;
-repair) for_each_spec retry replace --unhealthy --yes ;;
+rotate) for_each_spec retry clusterctl certs rotate --certificates-only --yes ;;
+repair) for_each_spec retry clusterctl replace --unhealthy --yes ;;
 audit) for_each_spec clusterctl audit --ignore ci/audit-ignore.yaml ;;
-save-state) save_state ;;
 esac

@@ -1,0 +1,76 @@
+package pipeline
+
+import (
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+
+	"clusterctl/examples"
+	"clusterctl/provision/remedy"
+)
+
+// Forge is a service that hosts the repository and runs its pipeline.
+type Forge struct {
+	Name, Config string
+	Secrets      []Secret // that the jobs need for the forge itself
+	Steps        []string // that remain after the files are written
+}
+
+// Forges returns the supported forges.
+func Forges() []Forge {
+	return []Forge{
+		{Name: "github", Config: ".github/workflows/clusters.yaml", Steps: []string{
+			"Create the environment \"clusters\" with these secrets, and restrict it to the branch main.",
+			"Add a runner that reaches the hosts to the runner group \"clusters\". It needs bash, curl, flock, git, jq and tar.",
+			"Commit and push the files. The up job fails, because it has no saved plan yet.",
+			"Run the workflow with the job plan, and review the plan.",
+			"Run the workflow with the job up.",
+		}},
+		{Name: "gitlab", Config: ".gitlab-ci.yml", Secrets: []Secret{{Name: "PUSH_TOKEN", Content: "a project access token with the scopes api and write_repository"}}, Steps: []string{
+			"Create these secrets as protected CI/CD variables. On the same page, allow pipeline variables for maintainers.",
+			"Register a protected runner that reaches the hosts, with the tag \"clusterctl\". It needs bash, curl, flock, git and tar.",
+			"Create a schedule for each value of JOB: drift (hourly), backup (every 6 hours), rotate (monthly), repair (every 20 minutes) and audit (daily).",
+			"Commit and push the files. The up job fails, because it has no saved plan yet.",
+			"Run a pipeline with JOB=plan, and review the plan.",
+			"Run a pipeline with JOB=up.",
+		}},
+	}
+}
+
+// Archive is the release archive of clusterctl that jobs install.
+type Archive struct{ URL, SHA256 string }
+
+// File is a generated file, with a path relative to the root of the repository.
+type File struct {
+	Path, Content string
+	Mode          fs.FileMode
+}
+
+// Files returns the example pipeline with the user's archive and secrets.
+func Files(forge Forge, archive Archive, secrets []Secret) ([]File, error) {
+	var variables, files strings.Builder
+	for _, s := range secrets {
+		fmt.Fprintf(&variables, "          %s: ${{ secrets.%[1]s }}\n", s.Name)
+		if s.File != "" {
+			fmt.Fprintf(&files, "  %s\n", remedy.Word(s.Name+" "+s.File))
+		}
+	}
+	edits := map[string]string{
+		`(?m)^url=.*\nsha256=.*$`:            "url=" + remedy.Word(archive.URL) + "\nsha256=" + archive.SHA256,
+		`(?m)^secret_files=\(\n(  .*\n)*`:    "secret_files=(\n" + files.String(),
+		`(?m)# Secrets:\n(.*secrets\..*\n)*`: "# Secrets:\n" + variables.String(),
+	}
+	out := []File{{Path: forge.Config, Mode: 0o644}, {Path: "ci/pipeline.sh", Mode: 0o755}, {Path: "ci/audit-ignore.yaml", Mode: 0o644}}
+	for i, f := range out {
+		text, err := examples.Pipeline.ReadFile("gitops/" + f.Path)
+		if err != nil {
+			return nil, err
+		}
+		for pattern, replacement := range edits {
+			text = regexp.MustCompile(pattern).ReplaceAllLiteral(text, []byte(replacement))
+		}
+		out[i].Content = string(text)
+	}
+	return out, nil
+}
