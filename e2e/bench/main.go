@@ -50,6 +50,7 @@ var measurements = []measurement{
 	{"kubeadm", "creation, minor upgrade and certificate renewal of 3+2 hosts, compared with kubeadm", measureKubeadm},
 	{"cpu", "CPU time of a first up, an idle cluster, an upgrade and a new CA, compared with the latest release", measureCPUTime},
 	{"tenant", "upgrade, rolling reboot and CA rotation of 3+3 hosts, while a client writes to an etcd StatefulSet", measureTenant},
+	{"compact", "minor upgrade of three control planes without workers, while a client writes to an etcd StatefulSet on them", measureCompactTenant},
 	{"postgres", "upgrade, reboots, CA rotation and replacement of 3+3 hosts, while a client commits rows to CloudNativePG", measurePostgres},
 	{"postgres-adoption", "adoption of a kubeadm cluster, while a client commits rows to CloudNativePG", measurePostgresAdoption},
 	{"pods", "plan, status, doctor and the plan of a reboot with 1,000 and 10,000 pods", measurePods},

@@ -55,7 +55,27 @@ func measureTenant(ctx context.Context, b *bench) (out []row, err error) {
 	return out, nil
 }
 
-// installTenant creates the cluster with a replica of the tenant on each worker.
+// measureCompactTenant upgrades three control-plane nodes that also run the tenant.
+func measureCompactTenant(ctx context.Context, b *bench) (out []row, err error) {
+	path, err := b.copySpec("local-ha", "tenant")
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(edit(path, kubernetesVersion, formerVersion), edit(path, "replicas: 2", "replicas: 0")); err != nil {
+		return nil, err
+	}
+	defer b.down(ctx, path, &err)
+	client, err := b.installTenant(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	if err := edit(path, formerVersion, kubernetesVersion); err != nil {
+		return nil, err
+	}
+	return b.disruptTenant(ctx, path, client, "minor upgrade without workers", [][]string{{"upgrade", path, "--yes"}})
+}
+
+// installTenant creates the cluster with a replica of the tenant on each worker, or without workers, on each control plane.
 func (b *bench) installTenant(ctx context.Context, path string) (*tenant.Client, error) {
 	built, err := b.bundle()
 	if err != nil {
@@ -76,7 +96,11 @@ func (b *bench) installTenant(ctx context.Context, path string) (*tenant.Client,
 	defer func() { _ = pool.Close() }()
 	values := tenant.Values{Dir: "/var/lib/tenant"}
 	var addresses []netip.Addr
-	for i, h := range inv.Workers() {
+	nodes := inv.Workers()
+	if len(nodes) == 0 {
+		nodes = inv.ControlPlanes()
+	}
+	for i, h := range nodes {
 		values.Nodes[i], addresses = h.Name, append(addresses, h.Address)
 	}
 	if err := values.Prepare(ctx, filepath.Dir(path), built.Path(etcd), pool); err != nil {

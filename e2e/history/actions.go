@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -104,9 +103,9 @@ func (p *Player) events(arg string) map[string]func() {
 }
 
 func (p *Player) found(planes string) {
-	n, err := strconv.Atoi(planes)
-	p.must(err)
-	p.edit(func(s *settings) { *s = settings{Planes[:n], Workers, p.Versions[0], 100} })
+	layout := map[string]settings{"1": {planes: Planes[:1], workers: Workers}, "3": {planes: Planes, workers: Workers}, "compact": {planes: Planes, schedulable: true}}[planes]
+	layout.version, layout.maxPods = p.Versions[0], 100
+	p.edit(func(s *settings) { *s = layout })
 	if p.earlier = p.spec; p.cli("up SPEC --yes").Code != 0 {
 		p.broken("the cluster is created")
 	}

@@ -56,6 +56,9 @@ func Generate(seed uint64, length int) []string {
 		}
 	}
 	out := strings.Fields(pick("found:3", "found:1 grow", "found:1 "+command("grow")))
+	if out[0] == "found:3" && seed%2 == 0 {
+		out[0] = "found:compact"
+	}
 	for len(out) < length {
 		next := chosen[random.IntN(len(chosen))]()
 		if unsettling.MatchString(out[len(out)-1]) && random.IntN(3) == 0 { // Scheduled jobs and repairs belong to every history.

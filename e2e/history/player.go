@@ -40,6 +40,7 @@ type settings struct {
 	planes, workers []string
 	version         string
 	maxPods         int
+	schedulable     bool // the control planes run the tenant
 }
 
 // Play fails the test with a message that starts with "invariant: " when one is broken.
@@ -97,9 +98,9 @@ spec:
   kubernetes: {version: %s, kubeletConfig: {maxPods: %d}}
   provider: {ssh: {%s}}
   addons: {metrics: none}
-  controlPlane: {hosts: [%s]}
+  controlPlane: {schedulable: %t, hosts: [%s]}
   workers: [{name: default, hosts: [%s]}]
-`, p.Name, p.spec.version, p.spec.maxPods, p.Login, hosts(p.spec.planes), hosts(p.spec.workers)), 0o600))
+`, p.Name, p.spec.version, p.spec.maxPods, p.Login, p.spec.schedulable, hosts(p.spec.planes), hosts(p.spec.workers)), 0o600))
 }
 
 // cli runs a command, in which SPEC stands for the spec.

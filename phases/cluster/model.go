@@ -91,6 +91,9 @@ type Model struct {
 	Running   Versions // the versions that run on the reachable hosts
 	Emulating Versions // the minor versions that these components emulate
 
+	// PlanesRunWorkloads is set if a control plane whose kubelet needs a drain has a pod for which IsWorkload holds.
+	PlanesRunWorkloads bool
+
 	Rendered []addon.Addon       // Addons with the hooks and objects of their Helm releases; nil without releases
 	Foreign  []string            // add-ons that another tool installed
 	Obsolete []resource.NoObject // objects that clusterctl created and that are no longer in the spec

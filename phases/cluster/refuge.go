@@ -12,13 +12,23 @@ const (
 	RefugeAvailable                 // another node accepts pods, or is on standby and can be started
 )
 
-// Refuge returns whether any of the candidates can take the pods of a host.
-func (c *Model) Refuge(host string, candidates []inventory.Host) Refuge {
+// Refuge returns whether another node can take the pods of a host. Every command that drains a node uses it.
+func (c *Model) Refuge(host string) Refuge {
+	self, _ := c.Inventory.Get(host)
+	planes := *c.Spec.Spec.ControlPlane.Schedulable || self.Role == inventory.ControlPlane // The pods of a control plane tolerate its taint.
+	return c.refugeAmong(host, func(h inventory.Host) bool {
+		return h.Role == inventory.Worker || planes && h.Role == inventory.ControlPlane
+	})
+}
+
+// refugeAmong copies no list, because a plan calls it for each node.
+func (c *Model) refugeAmong(host string, candidate func(inventory.Host) bool) Refuge {
 	best := NoRefuge
-	for _, h := range candidates {
-		s := c.Hosts[h.Name]
-		switch {
-		case h.Name == host:
+	for _, h := range c.Inventory.Hosts {
+		switch s := c.Hosts[h.Name]; {
+		case h.Name == host || !candidate(h):
+		case s.Reach == Absent && c.Replace.Host != "": // The provider creates it only after the replaced host is drained.
+			best = RefugeUnavailable
 		case !s.Unschedulable && (s.Reach == Standby || s.Scope != Excluded):
 			return RefugeAvailable
 		default:
@@ -28,25 +38,11 @@ func (c *Model) Refuge(host string, candidates []inventory.Host) Refuge {
 	return best
 }
 
-// WorkloadNodes returns the nodes of the spec that accept pods without a toleration.
-func (c *Model) WorkloadNodes() []inventory.Host {
-	if *c.Spec.Spec.ControlPlane.Schedulable {
-		return c.Inventory.Nodes()
-	}
-	return c.Inventory.Workers()
-}
-
-// OnlySchedulable reports whether a host is the only node that the spec provides for workloads. A reboot does not drain it.
-func (c *Model) OnlySchedulable(host string) bool {
-	nodes := c.WorkloadNodes()
-	if len(nodes) == 0 { // All pods tolerate the control plane's taint.
-		nodes = c.Inventory.Nodes()
-	}
-	return c.Refuge(host, nodes) == NoRefuge
-}
+// OnlySchedulable reports whether the spec provides no other node for the pods of a host. A reboot does not drain it.
+func (c *Model) OnlySchedulable(host string) bool { return c.Refuge(host) == NoRefuge }
 
 // DrainsBeforeRemoval reports whether the pods of a removed host are evicted. An eviction needs the kubelet, but no login.
 func (c *Model) DrainsBeforeRemoval(l Leaver) bool {
 	evictable := !l.Away || l.Host.SSH.Address != "" && c.Hosts[l.Host.Name].NodeReady
-	return l.Host.Role != inventory.Etcd && evictable && c.Refuge(l.Host.Name, c.WorkloadNodes()) != NoRefuge
+	return l.Host.Role != inventory.Etcd && evictable && c.Refuge(l.Host.Name) != NoRefuge
 }

@@ -11,8 +11,7 @@ func (c *Model) DrainsBeforeReset(h inventory.Host) bool {
 	active := func(unit string) bool { return c.Facts[resource.Unit{Host: h.Name, Name: unit}.Key()].Active }
 	s := c.Hosts[h.Name]
 	works := s.Online() && active("kubelet.service") && active("containerd.service") || c.Replace.Failed && !c.Replace.Gone // Without a login, the Node decides.
-	existing := c.Where(c.WorkloadNodes(), func(s HostStatus) bool { return s.Reach != Absent })                            // The provider creates the others only afterwards.
-	return s.NodeReady && works && c.Refuge(h.Name, existing) == RefugeAvailable && !c.Etcd.Members.Unreliable()
+	return s.NodeReady && works && c.Refuge(h.Name) == RefugeAvailable && !c.Etcd.Members.Unreliable()
 }
 
 // resumesReinstall reports whether the member to replace is down only because an interrupted run has reset its host.

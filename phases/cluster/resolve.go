@@ -137,6 +137,7 @@ func (c *Model) deriveFacts(snapshot Snapshot) {
 
 // resolveNodes completes each host's status with the condition of its node.
 func (c *Model) resolveNodes(snapshot Snapshot) {
+	c.PlanesRunWorkloads = snapshot.PlanesRunWorkloads
 	config, ready := c.Network().ConfigPath, map[string]bool{}
 	if snapshot.Nodes != nil {
 		for _, n := range snapshot.Nodes.Items {

@@ -44,6 +44,8 @@ type Snapshot struct {
 	MissingRBAC string // a default role or binding that was deleted; empty if there is none
 
 	Displaced map[string]kube.Displacement // the nodes that would lose pods by getting the spec's labels and taints
+
+	PlanesRunWorkloads bool // see Model
 }
 
 // Bundles are the binaries for the architectures and versions that were found on the hosts.

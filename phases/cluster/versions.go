@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/go-version"
 
-	"clusterctl/components/kubernetes"
 	"clusterctl/components/optional"
 	"clusterctl/components/release"
 	"clusterctl/provision/inventory"
@@ -41,36 +40,6 @@ func (v Versions) Of(unit string) string {
 
 // IsNode reports whether a kubelet runs on a host.
 func (c *Model) IsNode(host string) bool { return c.Running[host]["kubelet"] != "" }
-
-// Drains reports whether a worker's pods are drained before its kubelet is restarted: where Kubernetes wants
-// them gone, and another worker can take them.
-func (c *Model) Drains(h inventory.Host) bool { return c.wantsEmpty(h) && c.hasRefuge(h) }
-
-// wantsEmpty reports whether a worker's pods must not see its kubelet restart: it goes to another minor version, or
-// forgets which processors and memory are theirs alone.
-func (c *Model) wantsEmpty(h inventory.Host) bool {
-	from, to := c.Running[h.Name]["kubelet"], c.Release.Of("kubelet").Kubernetes
-	return h.Role == inventory.Worker && from != "" &&
-		(!sameMinor(from, to) || c.Hosts[h.Name].Pinning != kubernetes.Pinning(kubernetes.KubeletArgs(c.Node(h))))
-}
-
-// hasRefuge reports whether another worker can take a worker's pods.
-func (c *Model) hasRefuge(h inventory.Host) bool {
-	return slices.ContainsFunc(c.Inventory.Hosts, func(other inventory.Host) bool { // A plan asks for each worker, so this copies no list.
-		return other.Role == inventory.Worker && c.Refuge(h.Name, []inventory.Host{other}) == RefugeAvailable
-	})
-}
-
-// Undrained are the workers whose pods should go before the kubelet is restarted, and have nowhere to go.
-func Undrained(c *Model) []string {
-	var out []string
-	for _, h := range c.Inventory.Workers() {
-		if c.wantsEmpty(h) && !c.hasRefuge(h) {
-			out = append(out, h.Name)
-		}
-	}
-	return out
-}
 
 // GoesBack reports whether a controller runs that is newer than the wanted API server.
 func (c *Model) GoesBack() bool {

@@ -175,7 +175,7 @@ func order(c *cluster.Model, w Wave, steps []plan.Step, limits plan.Limits) plan
 		Apart:    func(name string) bool { return c.Running[name]["etcd"] != "" },
 		Drain: func(name string) bool {
 			h, ok := c.Inventory.Get(name)
-			return ok && c.Drains(h)
+			return ok && (w.DisruptsNodes || h.Role == inventory.Worker) && c.Drains(h) // The waves of etcd and the API servers drain nothing.
 		},
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // Action names a part of the node procedure in the output and in the journal.
@@ -40,6 +41,8 @@ type Disruption struct {
 	AffectsPods bool               // the run's Guard must admit the node
 	Drain       *drain.Options
 	Leaves      bool // the node is drained for good
+
+	DrainMayFail bool // pods that block the drain cause only a warning
 
 	Steps  []plan.Step
 	Undo   Undo                        // of the steps
@@ -173,7 +176,13 @@ func (p *procedure) drain(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := drain.Node(ctx, p.Kube, name, o, p.Events); err != nil {
+		err := drain.Node(ctx, p.Kube, name, o, p.Events)
+		if stuck, ok := errors.AsType[*drain.StuckError](err); ok && p.DrainMayFail && ctx.Err() == nil {
+			p.Events.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: p.Phase, Host: name, Text: "the kubelet restarts although pods have blocked the drain",
+				Err: remedy.With(stuck, "to stop the rollout in this case, set spec.upgradePolicy.stuckBudget: stop")})
+			return nil
+		}
+		if err != nil {
 			others := `"delete"`
 			if len(p.Steps) > 0 && p.Reboot == nil {
 				others = `"skip" (skips the node) or "delete" (deletes the pods)`

@@ -94,13 +94,13 @@ func (r Rollout) addStep(d *Disruption, s plan.Step) {
 	switch {
 	case s.Verb == plan.Drain:
 		d.Drain, d.Titles[Drain] = new(r.drainOptions(r.Phase)), s.Describe()
-		d.Drain.Ignore = stoppingDNSPod
+		d.Drain.Ignore, d.DrainMayFail = stoppingDNSPod, r.Cluster.DrainMayFail(d.Host)
 	case s.Key.Kind == resource.KindSchedule:
 		d.Uncordon, d.Titles[Uncordon] = true, s.Describe()
 	case s.Key.Kind == resource.KindReboot:
 		d.Reboot, d.Titles[Reboot], d.AffectsPods = &Boot{Timeout: BootTimeout, Needed: settingsNeedReboot}, s.Describe(), d.Host.Role != inventory.Etcd
 		if d.AffectsPods && !r.Cluster.OnlySchedulable(d.Host.Name) {
-			d.Drain, d.Uncordon = new(r.Evacuation(r.Phase)), true
+			d.Drain, d.DrainMayFail, d.Uncordon = new(r.Evacuation(r.Phase)), false, true
 		}
 	default:
 		d.Steps = append(d.Steps, s)
@@ -136,11 +136,19 @@ func (e *Env) scopeOf(w Wave, d Disruption) Scope {
 // ReplacePods has controllers recreate the given pods, which are listed by node. Each node is cordoned while its pods are
 // evicted, because a cordon is what makes a database operator move its primary.
 func (e *Env) ReplacePods(ctx context.Context, phase string, pods map[string][]types.UID, to event.Sink) error {
+	r := Rollout{Env: e, Phase: phase, Parallel: 1, Events: to}
 	var all []Disruption
 	for _, node := range slices.Sorted(maps.Keys(pods)) {
-		all = append(all, e.eviction(phase, node, func(p *corev1.Pod) bool { return slices.Contains(pods[node], p.UID) }))
+		rest := pods[node]
+		// Without another node, a replacement starts only after the uncordon. A budget may need it before the next eviction.
+		for ; len(rest) > 1 && e.Cluster.Refuge(node) != cluster.RefugeAvailable; rest = rest[1:] {
+			if err := r.Roll(ctx, []Disruption{e.eviction(phase, node, func(p *corev1.Pod) bool { return p.UID == rest[0] })}); err != nil {
+				return err
+			}
+		}
+		all = append(all, e.eviction(phase, node, func(p *corev1.Pod) bool { return slices.Contains(rest, p.UID) }))
 	}
-	return Rollout{Env: e, Phase: phase, Parallel: 1, Events: to}.Roll(ctx, all)
+	return r.Roll(ctx, all)
 }
 
 // eviction returns the disruption that evicts some pods of a node.

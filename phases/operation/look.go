@@ -286,7 +286,7 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 	}
 	for _, name := range cluster.Undrained(c) {
 		if !v.leftOut(name) {
-			v.Notes = append(v.Notes, fmt.Sprintf("%s will not be drained before its kubelet restarts: no other worker is reachable, Ready and schedulable", name))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s will not be drained before its kubelet restarts: no other node for its pods is reachable, Ready and schedulable", name))
 		}
 	}
 	return nil

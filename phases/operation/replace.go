@@ -171,7 +171,7 @@ func (r *lockedRun) retire(ctx context.Context, v *View, to *screen) error {
 	}
 	c := e.Cluster
 	h, deletes := c.Inventory.Get(c.MachineToDelete())
-	if deletes && h.Role == inventory.Worker && c.Hosts[h.Name].Online() && c.Refuge(h.Name, c.Inventory.Workers()) != cluster.NoRefuge && v.observed.APIError != nil {
+	if deletes && h.Role == inventory.Worker && c.Hosts[h.Name].Online() && c.Refuge(h.Name) != cluster.NoRefuge && v.observed.APIError != nil {
 		return fmt.Errorf("cannot drain %s: %w", h.Name, v.observed.APIError)
 	}
 	r.equip(e, to)

@@ -42,7 +42,7 @@ type Order struct {
 	Canaries bool              // the first worker of each pool goes alone
 	Together bool              // these are started and restarted at the same time, since none works without the others
 	Apart    func(string) bool // hosts that get programs and certificates one by one; nil: none
-	Drain    func(string) bool // workers that are drained first; nil: none
+	Drain    func(string) bool // nodes that are drained first; nil: none
 }
 
 // Batches orders steps so that the cluster keeps serving: hosts where nothing that runs is
@@ -84,7 +84,9 @@ func Batches(steps []Step, inv inventory.Inventory, order Order) []Batch {
 		out = append(out, together)
 	}
 	out = append(out, apart...)
-	planes = behind(planes, func(name string) bool { return slices.Contains(order.Last, name) })
+	// Nodes that an earlier run left without pods come first: they are half done.
+	undrained := func(name string) bool { _, open := parted(byHost[name]); return open == nil }
+	planes = behind(behind(planes, undrained), func(name string) bool { return slices.Contains(order.Last, name) })
 	size := 1
 	if order.Together {
 		size = max(len(planes), 1)
@@ -92,8 +94,7 @@ func Batches(steps []Step, inv inventory.Inventory, order Order) []Batch {
 	for group := range slices.Chunk(planes, size) {
 		out = append(out, order.restart(group, byHost, false)...)
 	}
-	// Nodes that an earlier run left without pods come first: they are half done.
-	workers = behind(workers, func(name string) bool { _, open := parted(byHost[name]); return open == nil })
+	workers = behind(workers, undrained)
 	hosts := make(map[string]inventory.Host, len(inv.Hosts))
 	for _, h := range inv.Hosts {
 		hosts[h.Name] = h
@@ -176,7 +177,7 @@ func (o Order) restart(names []string, byHost map[string][]Step, workers bool) [
 	open.Rolling = work.Rolling
 	for _, name := range names {
 		steps, uncordon := parted(byHost[name])
-		if workers && o.Drain != nil && o.Drain(name) {
+		if work.Rolling && o.Drain != nil && o.Drain(name) {
 			node := resource.Scheduling{Host: name}
 			away := resource.Scheduling{Host: name, Drained: true}
 			steps = append([]Step{{Key: away.Key(), Verb: Drain, Why: "the next steps would disrupt the node's pods", Want: away}}, steps...)

@@ -252,7 +252,7 @@ func TestBatchesDrainWorkersAndOpenThemBehindTheirGates(t *testing.T) {
 		}
 		got += "| "
 	}
-	want := "cp-2: restart; | cp-1: restart; | w-3: drain restart; w-1: drain restart; | w-3: uncordon; w-1: uncordon; | w-2: drain restart; | w-2: uncordon; | "
+	want := "cp-2: drain restart; | cp-2: uncordon; | cp-1: drain restart; | cp-1: uncordon; | w-3: drain restart; w-1: drain restart; | w-3: uncordon; w-1: uncordon; | w-2: drain restart; | w-2: uncordon; | "
 	if got != want {
 		t.Errorf("batches\n%s\nwant\n%s", got, want)
 	}

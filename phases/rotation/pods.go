@@ -80,9 +80,8 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		if err != nil {
 			return err
 		}
-		if manual := slices.DeleteFunc(slices.Clone(left), func(w kube.Workload) bool { return !strategies[w].Manual }); len(manual) > 0 {
-			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "pods", Text: "these workloads do not roll by themselves, so their pods are evicted one node at a time: " +
-				listed(manual) + "; the run waits for a new pod that needs a manual step, such as unsealing"})
+		for _, text := range describeEvictions(left, strategies) {
+			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "pods", Text: text})
 		}
 		if err := restartPods(ctx, e.Kube, others); err != nil {
 			return err
@@ -108,6 +107,33 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		}
 		return onlyOvertaken(health.Wait(ctx, []health.Condition{begun}, "pods", to))
 	})
+}
+
+// evictionNotes tells the plan which workloads a restart would evict. If the API does not respond, renewPods names them later.
+func (o *Rotator) evictionNotes(ctx context.Context) (notes []string) {
+	_ = o.Inspect(ctx, func(e *access.Clients) error {
+		var since time.Time
+		if e.Cluster.Secrets.Stage(pki.Material(pki.ClusterCA)) == pki.Idle { // No pod has the next CA yet.
+			since = time.Now()
+		}
+		left, err := e.Kube.Distrusting(ctx, e.Cluster.Secrets.Chains(pki.ClusterCA), since)
+		if err != nil || len(left) == 0 {
+			return err
+		}
+		strategies, err := e.Kube.Strategies(ctx)
+		notes = describeEvictions(left, strategies)
+		return err
+	})
+	return notes
+}
+
+func describeEvictions(restarted []kube.Workload, strategies map[kube.Workload]kube.Strategy) []string {
+	manual := slices.DeleteFunc(slices.Clone(restarted), func(w kube.Workload) bool { return !strategies[w].Manual })
+	if len(manual) == 0 {
+		return nil
+	}
+	return []string{"these workloads do not roll by themselves, so the restart evicts their pods one node at a time: " + listed(manual) +
+		"; the run waits for a new pod that needs a manual step, such as unsealing"}
 }
 
 // afterTrustLag extends the check that the CA is published. If pods must restart, it passes only after kube.TrustLag,

@@ -97,6 +97,9 @@ func (o *Rotator) Advance(ctx context.Context, r Request) error {
 		if err != nil {
 			return err
 		}
+		if m == pki.Material(pki.ClusterCA) && r.RestartPods && !o.confirmed {
+			c.turn.Notes = append(c.turn.Notes, o.evictionNotes(ctx)...)
+		}
 		open = append(open, c)
 	}
 	for len(open) > 0 {

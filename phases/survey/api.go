@@ -94,6 +94,7 @@ func (s *survey) queryAPI(ctx context.Context, want []resource.Resource) error {
 			displaced, err = kube.Displacements(brief, s.Kube, nodes.Items, wantedNodes(want))
 			return err
 		})
+		others.Go(func() error { return s.findPlaneWorkloads(brief) })
 	}
 	others.Go(func() (err error) {
 		dead, err = kube.DeadWebhooks(brief, s.Kube, kube.AffectedResources(want))
@@ -123,6 +124,21 @@ func (s *survey) queryAPI(ctx context.Context, want []resource.Resource) error {
 	maps.Copy(s.snapshot.Facts, facts)
 	s.snapshot.Nodes, s.snapshot.Dead, s.snapshot.Displaced = nodes, dead, displaced
 	return othersErr
+}
+
+// findPlaneWorkloads lists pods only on the control planes that may need a drain.
+func (s *survey) findPlaneWorkloads(ctx context.Context) error {
+	for _, h := range s.Cluster.Inventory.ControlPlanes() {
+		if s.snapshot.PlanesRunWorkloads || !s.Cluster.KubeletDisruptsPods(h) {
+			continue
+		}
+		pods, err := kube.NodePods(ctx, s.Kube, h.Name)
+		if err != nil {
+			return err
+		}
+		s.snapshot.PlanesRunWorkloads = slices.ContainsFunc(pods, func(p corev1.Pod) bool { return s.Cluster.IsWorkload(&p) })
+	}
+	return nil
 }
 
 func wantedNodes(want []resource.Resource) []resource.Node {

@@ -33,6 +33,8 @@ type Cluster struct {
 	Origins map[string]string `json:"-"`
 	// Warnings lists valid values that may not mean what their author meant.
 	Warnings []Problem `json:"-"`
+	// SetsStuckBudget is false if upgradePolicy.stuckBudget has its default because the user did not set it.
+	SetsStuckBudget bool `json:"-"`
 }
 
 // Metadata names the cluster.
@@ -297,6 +299,8 @@ type Network struct {
 	NetworkPolicies string `json:"networkPolicies,omitempty" jsonschema:"enum=enforce,enum=ignore"`
 	// Mode of kube-proxy. Set none to run without it. Default nftables.
 	KubeProxy string `json:"kubeProxy,omitempty" jsonschema:"enum=nftables,enum=iptables,enum=ipvs,enum=none,default=nftables"`
+	// Serve kube-proxy's metrics on all addresses of each node, on port 10249 without authentication. Managed firewalls open that port to the cluster's hosts. Default false.
+	ExposeKubeProxyMetrics bool `json:"exposeKubeProxyMetrics,omitempty"`
 	// DNS domain of the cluster. Default cluster.local.
 	ClusterDomain string `json:"clusterDomain,omitempty" jsonschema:"default=cluster.local"`
 	// Upstream name servers for CoreDNS. Default: the host's name servers.
@@ -391,6 +395,8 @@ type HostSettings struct {
 	Firewalld string `json:"firewalld,omitempty" jsonschema:"enum=manage,enum=ignore"`
 	// manage opens the cluster's ports and pod traffic on hosts with an enabled ufw; ignore leaves ufw unchanged. Default manage (clusters created before format 6: ignore).
 	UFW string `json:"ufw,omitempty" jsonschema:"enum=manage,enum=ignore"`
+	// Which hosts a managed firewalld or ufw admits to etcd's ports 2379 and 2380: controlPlane admits control-plane and etcd hosts, cluster also admits workers and pods. Default controlPlane (clusters created before format 8: cluster).
+	EtcdClients string `json:"etcdClients,omitempty" jsonschema:"enum=controlPlane,enum=cluster"`
 	// manage labels the cluster's files and confines pods on hosts with SELinux and a container policy; ignore does neither. Default manage (clusters created before format 6: ignore).
 	SELinux string `json:"selinux,omitempty" jsonschema:"enum=manage,enum=ignore"`
 	// Names of preflight checks whose findings are warnings instead of errors.
@@ -405,7 +411,7 @@ type UpgradePolicy struct {
 	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$,default=10%"`
 	// Time limit for draining a node. A terminating pod always gets its full grace period. Default 5m.
 	DrainTimeout string `json:"drainTimeout,omitempty" jsonschema:"default=5m"`
-	// Action when a drain times out: stop the run, skip the node, or delete the pods regardless of PodDisruptionBudgets. Default stop.
+	// Action when a drain times out: stop the run, skip the node, or delete the pods regardless of PodDisruptionBudgets. Default stop. If this field is not set, a cluster that was created before cluster format 8 only warns when pods block the drain of a control plane or of its only worker in an upgrade.
 	StuckBudget string `json:"stuckBudget,omitempty" jsonschema:"enum=stop,enum=skip,enum=delete,default=stop"`
 	// How long the workloads of a node may take to become ready again before the next node is disrupted. 0s turns the wait off. Default 10m. At the limit, the run stops. If this field is not set, a cluster that was created with cluster format 1 or 2 only warns.
 	WorkloadTimeout string `json:"workloadTimeout,omitempty"`

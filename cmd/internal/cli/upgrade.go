@@ -191,7 +191,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 		c.Spec.UpgradePolicy.DrainTimeout = f.timeout.String()
 	}
 	if f.stuck != "" {
-		c.Spec.UpgradePolicy.StuckBudget = f.stuck
+		c.Spec.UpgradePolicy.StuckBudget, c.SetsStuckBudget = f.stuck, true
 	}
 	if err := f.check(c); err != nil {
 		return nil, err

@@ -207,9 +207,9 @@ samples:
   - host: *hostConfig
   - controlPlane: {host: *hostConfig}
   - workers: [{host: *hostConfig}]
-  - host: {firewalld: ignore => manage, ufw: ignore => manage, selinux: ignore => manage, ignorePreflight: [swap => memory]}
+  - host: {firewalld: ignore => manage, ufw: ignore => manage, etcdClients: cluster => controlPlane, selinux: ignore => manage, ignorePreflight: [swap => memory]}
   - {allowRemove: [a => b], peers: [a => b]}
-  - network: {mtu: 1300 => 1400, vxlanPort: 4790 => 4791, kubeProxy: iptables => ipvs}
+  - network: {mtu: 1300 => 1400, vxlanPort: 4790 => 4791, kubeProxy: iptables => ipvs, exposeKubeProxyMetrics: *flag}
   - network: {cni: none => calico, ports: [udp/4790 => udp/4791]}
   - network: {cni: none, daemonSet: a/a => a/b}
   - network: {podCIDR: '10.244.0.0/16,fd00:1::/56', serviceCIDR: '10.96.0.0/16,fd00:2::/112', nodeMaskIPv6: 65 => 66}

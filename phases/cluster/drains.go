@@ -1,0 +1,72 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"clusterctl/components/kubernetes"
+	"clusterctl/components/release"
+	"clusterctl/components/resource"
+	"clusterctl/phases/kube"
+	"clusterctl/provision/inventory"
+)
+
+// Drains reports whether a node is drained before its kubelet restarts.
+func (c *Model) Drains(h inventory.Host) bool {
+	return c.needsDrain(h) && c.Refuge(h.Name) == RefugeAvailable
+}
+
+// Undrained returns the nodes that should be drained before their kubelets restart, but whose pods no other node can take.
+func Undrained(c *Model) []string {
+	var out []string
+	for _, h := range c.Inventory.Nodes() {
+		if c.needsDrain(h) && c.Refuge(h.Name) != RefugeAvailable {
+			out = append(out, h.Name)
+		}
+	}
+	return out
+}
+
+// DrainMayFail reports whether the run continues if pods block the drain that Drains asks for. Releases before format 8
+// drained only workers, and only onto other workers. An upgrade that passed with them must still pass.
+func (c *Model) DrainMayFail(h inventory.Host) bool {
+	isWorker := func(h inventory.Host) bool { return h.Role == inventory.Worker }
+	return !c.Format.CreatedSince(release.Format8) && !c.Spec.SetsStuckBudget && (!isWorker(h) || c.refugeAmong(h.Name, isWorker) != RefugeAvailable)
+}
+
+// needsDrain treats all control planes alike, because the pods of a drained one can move to another during the run.
+func (c *Model) needsDrain(h inventory.Host) bool {
+	return c.KubeletDisruptsPods(h) && (h.Role == inventory.Worker || c.PlanesRunWorkloads)
+}
+
+// KubeletDisruptsPods reports whether a node's kubelet changes its minor version, or how it pins pods to CPUs and memory.
+// Kubernetes requires a drain before either change.
+func (c *Model) KubeletDisruptsPods(h inventory.Host) bool {
+	from, to := c.Running[h.Name]["kubelet"], c.Release.Of("kubelet").Kubernetes
+	return from != "" && (!sameMinor(from, to) || c.Hosts[h.Name].Pinning != kubernetes.Pinning(kubernetes.KubeletArgs(c.Node(h))))
+}
+
+// IsWorkload reports whether a drain would evict a pod that does not belong to a bundled add-on.
+func (c *Model) IsWorkload(p *corev1.Pod) bool {
+	if kube.DaemonPod(p) || kube.StaticPod(p) || kube.VolumeHelperPod(p) || kube.PodEnded(p) {
+		return false
+	}
+	owner := metav1.GetControllerOfNoCopy(p)
+	if owner == nil || owner.Kind != "ReplicaSet" {
+		return true
+	}
+	deployment := strings.TrimSuffix(owner.Name, "-"+p.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
+	for _, a := range c.Addons {
+		if !a.Own && slices.ContainsFunc(a.Objects, func(r resource.Resource) bool {
+			m, ok := r.(resource.Manifest)
+			return ok && m.Object.GetKind() == "Deployment" && m.Object.GetNamespace() == p.Namespace && m.Object.GetName() == deployment
+		}) {
+			return false
+		}
+	}
+	return true
+}
