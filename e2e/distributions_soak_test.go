@@ -79,6 +79,7 @@ ufw logging off; ufw allow 22/tcp; ufw route allow to 10.244.0.0/16 comment oper
 
 	kubelet := fmt.Sprintf("curl --silent --insecure --max-time 5 https://%s:10250", plane.Address)
 	root.Shell(t, worker.Name, kubelet)
+	etcdRefusesWorkersAndPods(t, c, root, plane, worker)
 	c.Edit(t, pool, "")
 	c.CLI(t, "up", c.Spec, "--yes", "--allow-remove-all-workers").Exits(t, 0)
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)

@@ -10,6 +10,7 @@ import (
 	"clusterctl/e2e/harness"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
+	"clusterctl/provision/inventory"
 )
 
 func TestHostsWithFirewalldAndNetworkManager(t *testing.T) {
@@ -64,6 +65,7 @@ spec:
 
 	kubelet := fmt.Sprintf("curl --silent --insecure --max-time 20 https://%s:10250", plane.Address)
 	root.Shell(t, worker.Name, kubelet)
+	etcdRefusesWorkersAndPods(t, c, root, plane, worker)
 	c.Edit(t, pool, "")
 	c.CLI(t, "up", c.Spec, "--yes", "--allow-remove-all-workers").Exits(t, 0)
 	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "No changes")
@@ -89,4 +91,25 @@ func webPodsReachEachOther(t *testing.T, c *harness.Cluster) {
 		}
 		c.Exec(t, p.Name, "get", "http://web.default.svc.cluster.local/hostname")
 	}
+}
+
+// etcdRefusesWorkersAndPods requires that the worker and the pods of web.yaml can connect to etcd only if the spec allows that.
+func etcdRefusesWorkersAndPods(t *testing.T, c, root *harness.Cluster, plane, worker inventory.Host) {
+	t.Helper()
+	connect := fmt.Sprintf("timeout 3 bash -c ': </dev/tcp/%s/2379' 2>/dev/null && echo open || echo closed", plane.Address)
+	const inPod = "nsenter --net=$(ls /run/netns/cni-* | head -n 1) "
+	require := func(want string) {
+		for _, from := range [][2]string{{worker.Name, ""}, {worker.Name, inPod}, {plane.Name, inPod}} {
+			if got := strings.TrimSpace(root.Shell(t, from[0], from[1]+"true && { "+from[1]+connect+"; }")); got != want {
+				t.Errorf("port 2379 is %s from %q, want %s", got, from, want)
+			}
+		}
+	}
+	require("closed")
+	c.Edit(t, "host: {", "host: {etcdClients: cluster, ")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	require("open")
+	c.Edit(t, "etcdClients: cluster, ", "")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	require("closed")
 }

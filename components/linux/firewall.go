@@ -2,12 +2,15 @@ package linux
 
 import (
 	"cmp"
+	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 
 	"clusterctl/components"
 	"clusterctl/components/network"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/inventory"
 )
@@ -20,12 +23,47 @@ type port struct{ protocol, numbers string }
 
 func tcpPort(number int) port { return port{"tcp", strconv.Itoa(number)} }
 
+// RestrictsEtcd reports whether a host's firewall keeps workers and pods from etcd's ports. A pod of an older cluster may
+// be a client of etcd, so that cluster must opt in.
+func RestrictsEtcd(n components.Node) bool {
+	clients := n.Spec.Spec.Host.EtcdClients
+	return n.Host.Role != inventory.Worker && (clients == "controlPlane" || clients == "" && n.Format.CreatedSince(release.Format8))
+}
+
+func etcdPorts() port {
+	return port{"tcp", fmt.Sprint(components.EtcdClientPort, "-", components.EtcdPeerPort)}
+}
+
+// etcdClients lists the addresses that need their own rule for etcd's ports.
+func etcdClients(n components.Node) []string {
+	if !RestrictsEtcd(n) {
+		return nil
+	}
+	return addresses(slices.DeleteFunc(slices.Concat(n.Inventory.Hosts, n.Leaving), func(h inventory.Host) bool { return h.Role == inventory.Worker }))
+}
+
+// addresses lists the addresses of hosts in both IP families.
+func addresses(hosts []inventory.Host) []string {
+	var out []string
+	for _, h := range hosts {
+		for _, address := range []netip.Addr{h.Address, h.Secondary} {
+			if address.IsValid() {
+				out = append(out, address.WithZone("").String())
+			}
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
 // peerPorts lists the ports that only the cluster's hosts may reach. A control plane keeps etcd's ports open, because its
 // member still runs while etcd moves to dedicated hosts.
 func peerPorts(n components.Node) []port {
 	out := []port{tcpPort(components.TransferPort)}
 	if n.Host.Role != inventory.Worker {
-		out = append(out, tcpPort(components.EtcdClientPort), tcpPort(components.EtcdPeerPort))
+		if !RestrictsEtcd(n) {
+			out = append(out, tcpPort(components.EtcdClientPort), tcpPort(components.EtcdPeerPort))
+		}
 		if n.Spec.Spec.ControlPlane.ExposeMetrics {
 			out = append(out, tcpPort(components.EtcdMetricsPort), tcpPort(components.ControllerManagerPort), tcpPort(components.SchedulerPort))
 		}

@@ -29,9 +29,16 @@ func Firewalld(n components.Node) []resource.Resource {
 		return nil
 	}
 	ports, zones := portElements(clientPorts(n)), n.Facts.FirewalldZones
+	zone, policy, etcd := append(podSources(n), ports...), inputPolicy(n), portElements([]port{etcdPorts()})[0]
+	for _, address := range etcdClients(n) {
+		policy = append(policy, ruleFrom(address)+etcd+"<accept/></rule>")
+	}
+	if RestrictsEtcd(n) {
+		zone = append(zone, "<rule>"+etcd+"<reject/></rule>")
+	}
 	return firewallRules{
-		peers: peers(n), service: append(portElements(peerPorts(n)), ports...), policy: inputPolicy(n),
-		zone: append(podSources(n), ports...), // A zone's ports precede the deny policy. Its target does not.
+		peers: peers(n), service: append(portElements(peerPorts(n)), ports...), policy: policy,
+		zone: zone, // A zone's ports precede the deny policy. Its target does not.
 		deny: denyPolicy(zones, ports), allow: allowPolicy(zones, ports),
 	}.resources(n.Host.Name)
 }

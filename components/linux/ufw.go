@@ -1,7 +1,6 @@
 package linux
 
 import (
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -25,15 +24,13 @@ func ufw(n components.Node) []resource.Resource {
 		return nil
 	}
 	var rules, ports []string
-	for _, h := range slices.Concat(n.Inventory.Hosts, n.Leaving) {
-		for _, address := range []netip.Addr{h.Address, h.Secondary} {
-			if address.IsValid() {
-				rules = append(rules, "allow from "+address.WithZone("").String()+" to any app clusterctl")
-			}
-		}
+	for _, address := range addresses(slices.Concat(n.Inventory.Hosts, n.Leaving)) {
+		rules = append(rules, "allow from "+address+" to any app clusterctl")
 	}
-	slices.Sort(rules)
-	rules = slices.Compact(rules)
+	toEtcd := " to any port " + strings.Replace(ufwPort(etcdPorts()), "/", " proto ", 1)
+	for _, address := range etcdClients(n) {
+		rules = append(rules, "allow from "+address+toEtcd)
+	}
 	for _, p := range clientPorts(n) {
 		rules = append(rules, "allow "+ufwPort(p))
 	}
@@ -41,6 +38,9 @@ func ufw(n components.Node) []resource.Resource {
 		for _, pods := range n.Spec.Spec.Network.PodCIDRs() {
 			cidr := pods.Masked().String()
 			rules = append(rules, "allow from "+cidr, "route allow from "+cidr, "route allow to "+cidr)
+			if RestrictsEtcd(n) {
+				rules = append(rules, "deny from "+cidr+toEtcd)
+			}
 		}
 	}
 	for _, p := range slices.Concat(peerPorts(n), clientPorts(n)) {

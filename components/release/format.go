@@ -17,7 +17,7 @@ const (
 	Format5 = 5 // the cloud integration defaults to revision 2
 	Format6 = 6 // clusterctl configures ufw, SELinux and systemd-networkd
 	Format7 = 7 // etcd runs its corruption checks
-	Format8 = 8 // OIDC issuers cannot claim kubeadm's groups, and host programs see only their own keys
+	Format8 = 8 // stricter OIDC groups, host programs, etcd ports and drains of control planes
 
 	CurrentFormat = Format3 // of every cluster that this clusterctl changes, at least
 	NewestFormat  = Format8 // of a cluster that this clusterctl creates; it cannot change a newer one

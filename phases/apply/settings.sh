@@ -24,7 +24,7 @@ load_ufw() (
   missing=$(missing_ufw_rules) && added=$(ufw show added) || exit 1
   wanted=$(grep -s . /etc/ufw/clusterctl.rules)
   printf '%s\n' "$missing" | grep . | while read -r rule; do
-    case $rule in *' app '*) ufw prepend $rule comment clusterctl ;; *) ufw $rule comment clusterctl ;; esac || exit 1
+    case $rule in *' to any '*) ufw prepend $rule comment clusterctl ;; *) ufw $rule comment clusterctl ;; esac || exit 1
   done || exit 1
   printf '%s\n' "$added" | sed -n "s/^ufw \(.*\) comment 'clusterctl'\$/\1/p" | grep -vxF "$wanted" | while read -r rule; do
     case $rule in route*) ufw route delete ${rule#route } ;; *) ufw delete $rule ;; esac || exit 1

@@ -4,6 +4,6 @@
 missing_ufw_rules() {
   [ -f /etc/ufw/clusterctl.rules ] && command -v ufw >/dev/null || return 0
   added=$(ufw show added) || return 1
-  added=$(printf '%s\n' "$added" | sed -E "s/^ufw //; s/ comment '.*//; s/^(route )?(allow|deny|reject|limit)( log(-all)?)? /\1allow /")
+  added=$(printf '%s\n' "$added" | sed -E "s/^ufw //; s/ comment '.*//; s/^(route )?(allow|deny|reject|limit)( log(-all)?)? /\1allow /; p; s/^allow /deny /")
   grep -vxF "$added" /etc/ufw/clusterctl.rules || :
 }
