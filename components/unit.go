@@ -186,6 +186,8 @@ type Timer struct {
 	After       string // unit; empty: none
 	Wants       string // units that start with the timer; empty: none
 	When        string // lines of systemd.timer(5)
+	// Interval is the usual time between two runs. If it is set, each run publishes its result and the host's reports in MetricsDir.
+	Interval time.Duration
 
 	mode        fs.FileMode // of the unit files; set by On
 	environment []string    // NAME=value; set by On
@@ -205,7 +207,7 @@ func (t Timer) Resources(host string, reads ...resource.Resource) []resource.Res
 	for _, e := range t.environment {
 		environment += "Environment=" + quote(e, false) + "\n"
 	}
-	service := file(".service", after+"\n[Service]\nType=oneshot\nLimitCORE=0\n"+environment+"ExecStart="+t.Command+"\n")
+	service := file(".service", after+"\n[Service]\nType=oneshot\nLimitCORE=0\n"+environment+"ExecStart="+t.Command+"\n"+t.publishMetrics())
 	wants := ""
 	if t.Wants != "" {
 		wants = "Wants=" + t.Wants + "\n"

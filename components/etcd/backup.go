@@ -65,8 +65,8 @@ func backups(n components.Node) ([]res.Resource, error) {
 	}
 	return slices.Concat(
 		helpers,
-		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), first),
-		scheduled(n, prove, drillUnit, "Restore test of the newest etcd backup", drillArgs, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
+		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), every, first),
+		scheduled(n, prove, drillUnit, "Restore test of the newest etcd backup", drillArgs, "OnCalendar="+nights(i, len(members))+" 02:30:00", time.Duration(len(members))*24*time.Hour),
 	), nil
 }
 
@@ -104,13 +104,13 @@ func nights(i, n int) string {
 }
 
 // scheduled is a script that a timer runs. The unit files in wants start with the timer.
-func scheduled(n components.Node, script res.File, name, what, args, when string, wants ...res.Resource) []res.Resource {
+func scheduled(n components.Node, script res.File, name, what, args, when string, interval time.Duration, wants ...res.Resource) []res.Resource {
 	var units []string
 	for _, file := range wants {
 		units = append(units, path.Base(file.Key().Name))
 	}
 	return slices.Concat([]res.Resource{script}, wants, components.Timer{
 		Name: name, Description: what, Command: "/bin/sh " + script.Path + " " + args + "\nNice=10\nIOSchedulingClass=idle", After: "etcd.service", When: when,
-		Wants: strings.Join(units, " "),
+		Wants: strings.Join(units, " "), Interval: interval,
 	}.On(n).Resources(script.Host, wants...))
 }

@@ -80,6 +80,9 @@ func proxyConfiguration(n components.Node) proxyv1.KubeProxyConfiguration {
 		HealthzBindAddress: components.HostPort(wildcard(n), components.KubeProxyHealthPort),
 		MetricsBindAddress: components.HostPort("127.0.0.1", components.KubeProxyMetricsPort),
 	}
+	if net.ExposeKubeProxyMetrics {
+		cfg.MetricsBindAddress = components.HostPort(wildcard(n), components.KubeProxyMetricsPort)
+	}
 	// IPVS puts load balancer addresses on every node, and only MetalLB may answer ARP for them.
 	cfg.IPVS.StrictARP = net.KubeProxy == "ipvs" && n.Spec.Spec.Addons.LoadBalancer != nil
 	if n.Facts.Container {

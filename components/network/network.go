@@ -63,9 +63,12 @@ func Of(n spec.Network) Network {
 	return overDaemonSet(n)
 }
 
-// NodePeerPorts returns the ports on which nodes reach each other for the pod network and MetalLB.
+// NodePeerPorts returns the ports on which nodes reach each other for the pod network, MetalLB and the metrics of kube-proxy.
 func NodePeerPorts(n spec.Network, a spec.Addons) []spec.Ports {
 	out := Of(n).HostPorts
+	if n.ExposeKubeProxyMetrics {
+		out = append(out, spec.Ports{Protocol: "tcp", First: components.KubeProxyMetricsPort, Last: components.KubeProxyMetricsPort})
+	}
 	if a.LoadBalancer != nil {
 		for _, protocol := range []string{"tcp", "udp"} {
 			out = append(out, spec.Ports{Protocol: protocol, First: components.MetalLBGossipPort, Last: components.MetalLBGossipPort})

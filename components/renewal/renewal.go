@@ -74,7 +74,7 @@ func (c Component) resources(n components.Node, leaves iter.Seq2[string, pki.Lea
 	}
 	return append([]resource.Resource{program, file}, components.Timer{
 		Name: c.Name(), Description: "Renewal of certificates", Command: components.CommandLine([]string{program.Path, "--config=" + StorePath}),
-		When: "OnActiveSec=5s\nOnUnitInactiveSec=1h\nOnClockChange=yes\nAccuracySec=1s\n" + strings.TrimSuffix(dates(leaves), "\n"),
+		Interval: time.Hour, When: "OnActiveSec=5s\nOnUnitInactiveSec=1h\nOnClockChange=yes\nAccuracySec=1s\n" + strings.TrimSuffix(dates(leaves), "\n"),
 	}.On(n).Resources(host, file)...), nil
 }
 

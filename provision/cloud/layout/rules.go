@@ -51,6 +51,9 @@ func Rules(s *spec.Cluster, access spec.CloudAccess, balanced bool) []Rule {
 	}
 	for _, pair := range [][2]Peer{{ControlPlanes, ControlPlanes}, {ControlPlanes, Workers}, {Workers, ControlPlanes}, {Workers, Workers}, {EtcdHosts, EtcdHosts}} {
 		out = append(out, tcp(pair[0], pair[1], 10245, "artifact transfer between hosts (optional)"))
+		if s.Spec.Network.ExposeKubeProxyMetrics && pair[0] != EtcdHosts {
+			out = append(out, tcp(pair[0], pair[1], 10249, "kube-proxy metrics"))
+		}
 	}
 	if s.Spec.ControlPlane.ExposeMetrics {
 		for _, from := range []Peer{ControlPlanes, Workers} {
