@@ -95,12 +95,17 @@ func TextOf(s *spec.Cluster, e spec.Elsewhere, getenv func(string) string) ([]by
 // who asks says so.
 func etcdTexts(s *spec.Cluster) components.Texts {
 	out := components.Texts{}
+	var paths []string
 	if e := s.Spec.Etcd.External; e != nil {
-		for _, path := range []string{e.CAFile, e.CertFile, e.KeyFile} {
-			from := spec.Elsewhere{Path: path}
-			if text, err := TextOf(s, from, os.Getenv); err == nil {
-				out[from] = text
-			}
+		paths = []string{e.CAFile, e.CertFile, e.KeyFile}
+	}
+	if upload := s.Spec.Etcd.BackupUpload; upload != nil && upload.SecretAccessKeyPath != "" { // A rotation of certificates updates the uploader's record.
+		paths = append(paths, upload.SecretAccessKeyPath)
+	}
+	for _, path := range paths {
+		from := spec.Elsewhere{Path: path}
+		if text, err := TextOf(s, from, os.Getenv); err == nil {
+			out[from] = text
 		}
 	}
 	return out
