@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -88,7 +89,7 @@ func backupProgram(n components.Node) (res.File, []res.Resource, error) {
 	default:
 		helpers = append(helpers, binary)
 	}
-	text := strings.NewReplacer("ETCDCTL", components.Etcdctl, "PRUNE", prune, "UPLOAD", cmp.Or(upload, ":")).Replace(script)
+	text := strings.NewReplacer("ETCDCTL", components.Etcdctl, "PRUNE", prune, "UPLOAD", cmp.Or(upload, ":"), "OFFSITE", strconv.Itoa(min(len(upload), 1))).Replace(script)
 	return res.File{Host: n.Host.Name, Path: backupScript, Mode: 0o755, Content: []byte(text)}, helpers, nil
 }
 

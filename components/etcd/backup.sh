@@ -65,6 +65,9 @@ clusterctl_backup_timestamp_seconds $now
 # HELP clusterctl_backup_bytes How large it is.
 # TYPE clusterctl_backup_bytes gauge
 clusterctl_backup_bytes $(stat -c %s "$name")
+# HELP clusterctl_offsite_backup_enabled Whether this host is to upload its backups.
+# TYPE clusterctl_offsite_backup_enabled gauge
+clusterctl_offsite_backup_enabled OFFSITE
 EOF
 chmod 644 "$2.new"
 mv "$2.new" "$2"

@@ -50,7 +50,7 @@ etcdctl() {
 `
 
 func (h *backupHost) run() (string, error) {
-	text := strings.NewReplacer("ETCDCTL", "etcdctl", "PRUNE", h.prune, "UPLOAD", "echo uploaded").Replace(script)
+	text := strings.NewReplacer("ETCDCTL", "etcdctl", "PRUNE", h.prune, "UPLOAD", "echo uploaded", "OFFSITE", "1").Replace(script)
 	cmd := exec.Command("sh", "-c", fakeTools+h.prelude+text, "backup", h.dir, h.report)
 	cmd.Env = append(os.Environ(), fmt.Sprint("NOW=", h.now.Unix()))
 	out, err := cmd.CombinedOutput()

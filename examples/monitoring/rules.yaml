@@ -15,15 +15,24 @@ spec:
           expr: time() - clusterctl_backup_timestamp_seconds > ignoring(name) 2 * clusterctl_job_interval_seconds{name="etcd-backup"}
           labels: {severity: warning}
           annotations: {summary: "{{ $labels.instance }} has not backed up etcd for two intervals. Check etcd-backup.timer."}
+        - alert: EtcdBackupFailed
+          expr: clusterctl_job_failed{name="etcd-backup"} > 0
+          labels: {severity: warning}
+          annotations: {summary: "The last backup failed on {{ $labels.instance }}. See the journal of etcd-backup.service."}
         - alert: EtcdBackupMetricsAbsent
           expr: absent(clusterctl_backup_timestamp_seconds)
-          for: 2h
+          for: 25h # The first backup can wait for most of an interval, which can be a day.
           labels: {severity: critical}
           annotations: {summary: No host reports a backup of etcd.}
         - alert: OffSiteBackupOverdue
           expr: time() - max(clusterctl_offsite_backup_timestamp_seconds) > 3 * max(clusterctl_job_interval_seconds{name="etcd-backup"})
           labels: {severity: critical}
           annotations: {summary: No host has uploaded a backup of etcd for three intervals.}
+        - alert: OffSiteBackupMissing
+          expr: max(clusterctl_offsite_backup_enabled) > 0 unless on() clusterctl_offsite_backup_timestamp_seconds
+          for: 2h
+          labels: {severity: critical}
+          annotations: {summary: The spec asks for uploads, but no host has ever uploaded a backup of etcd.}
         - alert: RestoreTestFailed
           expr: clusterctl_job_failed{name="etcd-drill"} > 0
           labels: {severity: critical}

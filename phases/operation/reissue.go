@@ -24,6 +24,7 @@ import (
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // reissue replaces the certificates on the hosts of the last run. It calls no provider and restarts no component, so a spec
@@ -47,6 +48,10 @@ func (o *Operation) reissue(ctx context.Context, change inputs.KeyChange) (resul
 	}
 	if err := o.checkRecipients(&v); err != nil {
 		return nil, err
+	}
+	if r := v.Recipients; o.Unattended && !r.WasPlain && (len(r.Added) > 0 || r.Decrypts) {
+		return nil, remedy.Refuse("this command applies no change of the spec, but saving the keys would %s; %s", describeRecipients(r),
+			remedy.Textf("apply the new recipients first: clusterctl up %s", o.Spec.Path))
 	}
 	if v.HasPlan() {
 		if err := cmp.Or(o.readContents(ctx, &v, e), o.Person.ShowPlan(v.Plan())); err != nil {

@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/plan"
 	"clusterctl/provision"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // SavedPlan is a reviewed plan of one cluster. It limits what a later run may do, and contains no secret.
@@ -94,6 +95,25 @@ func (v View) savedChanges(provisional bool) []SavedChange {
 				Digest: v.keyedDigest(reviewedContent(s.Want, provisional)), title: s.Describe()})
 		}
 	}
+	if len(out) > 0 {
+		out = append(out, v.savedCommands()...)
+	}
+	return out
+}
+
+// savedCommands lists the checks and hooks that a rollout runs on the operator's machine.
+func (v View) savedCommands() (out []SavedChange) {
+	add := func(kind, name string, command []string) {
+		if len(command) > 0 {
+			out = append(out, SavedChange{Verb: "run", Kind: kind, Name: name, Digest: v.keyedDigest(command), title: "run the " + kind + " " + name})
+		}
+	}
+	policy := v.Prepared.Cluster.Spec.Spec.UpgradePolicy
+	for _, c := range policy.Checks {
+		add("check", c.Name, c.Command)
+	}
+	add("hook", "beforeDrain", cmp.Or(policy.Hooks.BeforeDrain, new(spec.Hook)).Command)
+	add("hook", "afterUncordon", cmp.Or(policy.Hooks.AfterUncordon, new(spec.Hook)).Command)
 	return out
 }
 

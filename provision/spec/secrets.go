@@ -1,6 +1,12 @@
 package spec
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
+
+// privateScope matches the scope of a host file that is secret, or whose mode does not let others read it.
+var privateScope = regexp.MustCompile(` (Secret=true|Mode=\d+[0-3])\b`)
 
 // SecretInput is an environment variable or a file from which commands read a secret of the spec.
 type SecretInput struct {
@@ -16,7 +22,7 @@ func (c *Cluster) SecretInputs() (out []SecretInput) {
 		switch {
 		case u.effect == readsVariable:
 			out = append(out, SecretInput{Field: u.field, Variable: u.value[strings.LastIndex(u.value, "=")+1:]})
-		case u.effect == readsFile && (u.secret || sshKey || strings.Contains(u.scope, " Secret=true")):
+		case u.effect == readsFile && (u.secret || sshKey || privateScope.MatchString(u.scope)):
 			out = append(out, SecretInput{Field: u.field, Path: u.value})
 		}
 	}

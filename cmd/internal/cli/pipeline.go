@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -37,7 +38,7 @@ func newPipelineCommand(streams Streams) *cobra.Command {
 		Example:   "  clusterctl pipeline init github --url https://downloads.example.com/clusterctl.tar.gz --sha256 \"$SUM\"",
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: []string{"github", "gitlab"},
-		RunE:      func(_ *cobra.Command, args []string) error { return o.run(streams, args[0]) },
+		RunE:      func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), streams, args[0]) },
 	}
 	initialize.Flags().StringVar(&o.archive.URL, "url", "", "`URL` of the release archive of clusterctl that jobs download")
 	initialize.Flags().StringVar(&o.archive.SHA256, "sha256", "", "SHA-256 `checksum` of that archive")
@@ -47,7 +48,7 @@ func newPipelineCommand(streams Streams) *cobra.Command {
 	return cmd
 }
 
-func (o pipelineOptions) run(streams Streams, name string) error {
+func (o pipelineOptions) run(ctx context.Context, streams Streams, name string) error {
 	i := slices.IndexFunc(pipeline.Forges(), func(f pipeline.Forge) bool { return f.Name == name })
 	if i < 0 {
 		return usagef("unknown CI service %q: must be github or gitlab", name)
@@ -60,11 +61,13 @@ func (o pipelineOptions) run(streams Streams, name string) error {
 	if err != nil {
 		return err
 	}
+	needs = checkRepository(ctx, forge, needs)
 	files, err := pipeline.Files(forge, o.archive, needs.Secrets)
 	if err != nil {
 		return err
 	}
-	if err := writePipeline(files); err != nil {
+	written, err := writePipeline(files)
+	if err != nil {
 		return err
 	}
 	for _, warning := range needs.Warnings {
@@ -72,7 +75,7 @@ func (o pipelineOptions) run(streams Streams, name string) error {
 	}
 	var text strings.Builder
 	for _, f := range files {
-		text.WriteString("Wrote " + f.Path + "\n")
+		text.WriteString(map[bool]string{true: "Wrote ", false: "Kept "}[slices.Contains(written, f)] + f.Path + "\n")
 	}
 	text.WriteString("\nSecrets:\n")
 	for _, s := range append(needs.Secrets, forge.Secrets...) {
@@ -110,23 +113,46 @@ func (o pipelineOptions) needs(streams Streams) (pipeline.Needs, error) {
 	return pipeline.NeedsOf(specs, o.stateInGit)
 }
 
-// writePipeline writes nothing if a file exists with other content. An interrupted run can be repeated.
-func writePipeline(files []pipeline.File) error {
-	var missing []pipeline.File
+// checkRepository warns about what would break the pipeline or leak a secret. A file that is in Git needs no CI secret.
+func checkRepository(ctx context.Context, forge pipeline.Forge, needs pipeline.Needs) pipeline.Needs {
+	git := func(args ...string) bool {
+		_, err := gitBeside(ctx, ".git", args...)
+		return err == nil
+	}
+	needs.Secrets = slices.DeleteFunc(needs.Secrets, func(s pipeline.Secret) bool {
+		if s.File == "" || strings.HasPrefix(s.File, "~") {
+			return false
+		}
+		tracked := git("ls-files", "--error-unmatch", "--", ":(literal)"+s.File)
+		if tracked {
+			needs.Warnings = append(needs.Warnings, s.File+" is in Git, so jobs use that copy; "+string(remedy.Text("if it is secret, remove it from Git and replace the secret")))
+		} else if !git("check-ignore", "--quiet", "--", s.File) {
+			needs.Warnings = append(needs.Warnings, "Git does not ignore "+s.File+"; "+string(remedy.Text("add it to .gitignore before you commit")))
+		}
+		return tracked
+	})
+	if branch, _ := gitBeside(ctx, ".git", "branch", "--show-current"); forge.Name == "github" && branch != "main" && !git("rev-parse", "--verify", "main") {
+		needs.Warnings = append(needs.Warnings, "the repository has no branch main; "+string(remedy.Text("name your default branch in the workflow's push trigger")))
+	}
+	return needs
+}
+
+// writePipeline returns the files that were missing. It writes nothing if a script or a configuration exists with other content.
+func writePipeline(files []pipeline.File) (missing []pipeline.File, err error) {
 	for _, f := range files {
 		if _, err := os.Lstat(f.Path); errors.Is(err, fs.ErrNotExist) {
 			missing = append(missing, f)
-		} else if old, _ := os.ReadFile(f.Path); string(old) != f.Content {
-			return remedy.Refuse("%s already exists, so no file was written; %s", f.Path, remedy.Text("move that file away, run the command again, and compare the two"))
+		} else if old, _ := os.ReadFile(f.Path); string(old) != f.Content && f.Path != pipeline.AuditExceptions {
+			return nil, remedy.Refuse("%s already exists, so no file was written; %s", f.Path, remedy.Text("move that file away, run the command again, and compare the two"))
 		}
 	}
 	for _, f := range missing {
 		if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
-			return err
+			return nil, err
 		}
 		if err := file.Write(f.Path, []byte(f.Content), f.Mode); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return missing, nil
 }

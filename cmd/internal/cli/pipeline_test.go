@@ -8,14 +8,16 @@ import (
 
 	"filippo.io/age"
 
+	"clusterctl/e2e/testenv"
 	"clusterctl/provision/spec"
 )
 
 // pipelineRepository changes to a new repository with one spec, and returns a function that runs "pipeline init".
 func pipelineRepository(t *testing.T, text string) func(code int, args string, says ...string) {
 	t.Helper()
+	testenv.Commands(t, "git")
 	t.Chdir(t.TempDir())
-	noError(t, os.Mkdir(".git", 0o700), os.Mkdir("clusters", 0o700), os.WriteFile("clusters/dev.yaml", []byte(text), 0o600))
+	noError(t, exec.CommandContext(t.Context(), "git", "init", "--quiet", "--initial-branch=trunk").Run(), os.Mkdir("clusters", 0o700), os.WriteFile("clusters/dev.yaml", []byte(text), 0o600))
 	return func(code int, args string, says ...string) {
 		t.Helper()
 		got, out, errOut := run(t, append([]string{"pipeline", "init", "--url", "https://example.com/a.tar.gz?$x&y", "--sha256", strings.Repeat("1", 64)}, strings.Fields(args)...)...)
@@ -54,7 +56,8 @@ spec:
 	initialize(exitUsage, "github --sha256 1", "64 hexadecimal digits")
 	initialize(exitUsage, "github", "clusters/dev.yaml: the state is not in a bucket; set spec.state.s3, or add --state-in-git")
 	initialize(0, "github --state-in-git", "FILE_SECRETS_IT_S_A the content of clusters/secrets/it's $a", "MIRROR_PASSWORD", "CLUSTERCTL_SUDO_PASSWORD",
-		"save their SSH host keys as clusters/known_hosts", "to keep them, set spec.etcd.backupBucket", "push a bundle to a registry, and set spec.bundle")
+		"save their SSH host keys as clusters/known_hosts", "to keep them, set spec.etcd.backupBucket", "push a bundle to a registry, and set spec.bundle",
+		"add it to .gitignore before you commit", "name your default branch in the workflow's push trigger")
 	workflow, err := os.ReadFile(".github/workflows/clusters.yaml")
 	if noError(t, err); !strings.Contains(string(workflow), "          MIRROR_PASSWORD: ${{ secrets.MIRROR_PASSWORD }}\n") || strings.Contains(string(workflow), "AWS") {
 		t.Errorf("the workflow is\n%s", workflow)
@@ -64,9 +67,12 @@ spec:
 		t.Errorf("the script's settings are\n%s\nerror %v", out, err)
 	}
 
-	initialize(0, "github --state-in-git")
 	noError(t, os.WriteFile("ci/audit-ignore.yaml", []byte("mine"), 0o600))
-	initialize(exitUsage, "gitlab --state-in-git", "ci/audit-ignore.yaml already exists, so no file was written; move that file away, run the command again, and compare the two")
+	initialize(0, "github --state-in-git", "Kept ci/pipeline.sh Kept ci/audit-ignore.yaml")
+	noError(t, os.Remove("ci/pipeline.sh"), os.Mkdir("clusters/secrets", 0o700), os.WriteFile("clusters/secrets/it's $a", []byte("x"), 0o600), exec.CommandContext(t.Context(), "git", "add", ".").Run())
+	noError(t, os.Remove(".github/workflows/clusters.yaml"))
+	initialize(0, "github --state-in-git", "if it is secret, remove it from Git and replace the secret")
+	initialize(exitUsage, "gitlab --state-in-git --url file:///other", "ci/pipeline.sh already exists, so no file was written; move that file away, run the command again, and compare the two")
 	if _, err := os.Stat(".gitlab-ci.yml"); err == nil {
 		t.Error("the refused command has written a file")
 	}

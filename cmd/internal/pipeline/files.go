@@ -38,6 +38,9 @@ func Forges() []Forge {
 	}
 }
 
+// AuditExceptions is the generated file whose content belongs to the user.
+const AuditExceptions = "ci/audit-ignore.yaml"
+
 // Archive is the release archive of clusterctl that jobs install.
 type Archive struct{ URL, SHA256 string }
 
@@ -61,7 +64,7 @@ func Files(forge Forge, archive Archive, secrets []Secret) ([]File, error) {
 		`(?m)^secret_files=\(\n(  .*\n)*`:    "secret_files=(\n" + files.String(),
 		`(?m)# Secrets:\n(.*secrets\..*\n)*`: "# Secrets:\n" + variables.String(),
 	}
-	out := []File{{Path: forge.Config, Mode: 0o644}, {Path: "ci/pipeline.sh", Mode: 0o755}, {Path: "ci/audit-ignore.yaml", Mode: 0o644}}
+	out := []File{{Path: forge.Config, Mode: 0o644}, {Path: "ci/pipeline.sh", Mode: 0o755}, {Path: AuditExceptions, Mode: 0o644}}
 	for i, f := range out {
 		text, err := examples.Pipeline.ReadFile("gitops/" + f.Path)
 		if err != nil {

@@ -95,12 +95,12 @@ func (n *Needs) addCredentials(c *spec.Cluster) {
 		Secret
 	}{
 		{s.Provider.SSH != nil && s.Provider.SSH.KeyPath == "", Secret{"SSH_PRIVATE_KEY", "the SSH key for the hosts, without a passphrase", defaultSSHKey}},
-		{aws, Secret{"AWS_ACCESS_KEY_ID", "access to the buckets and to AWS; omit it if the runner has a role", ""}},
+		{aws, Secret{"AWS_ACCESS_KEY_ID", "an access key for the buckets and for AWS, or an HMAC key for Cloud Storage; omit it if the runner has an AWS role", ""}},
 		{aws, Secret{"AWS_SECRET_ACCESS_KEY", "the secret of that access key", ""}},
 		{s.Provider.GCP != nil || strings.HasPrefix(backend, "gs:"), Secret{"GOOGLE_CREDENTIALS_JSON", "the JSON key of a service account", "~/.config/gcloud/application_default_credentials.json"}},
 		{s.Provider.VSphere != nil, Secret{"VSPHERE_USER", "the vCenter user", ""}},
 		{s.Provider.VSphere != nil, Secret{"VSPHERE_PASSWORD", "the password of that user", ""}},
-		{backend != "", Secret{"PULUMI_CONFIG_PASSPHRASE", "the passphrase of the Pulumi state", ""}},
+		{backend != "", Secret{"PULUMI_CONFIG_PASSPHRASE", "a passphrase that you choose; for an existing cluster, the one in .clusterctl/NAME/pulumi/", ""}},
 		{strings.HasPrefix(backend, "https:"), Secret{"PULUMI_ACCESS_TOKEN", "a token for the Pulumi service", ""}},
 		{s.Bundle != nil, Secret{"REGISTRY_CONFIG", "a Docker config.json; omit it if the bundle's registry needs no login", ""}},
 	} {
@@ -134,7 +134,7 @@ func (n *Needs) addInput(c *spec.Cluster, in spec.SecretInput) {
 		n.add(Secret{"SSH_PRIVATE_KEY", "the SSH key for the hosts, without a passphrase", file})
 	default:
 		name := "FILE_" + strings.Trim(separators.ReplaceAllString(strings.ToUpper(in.Path), "_"), "_")
-		n.add(Secret{name, fmt.Sprintf("the content of %s, for %s; keep that file out of Git", file, in.Field), filepath.Clean(file)})
+		n.add(Secret{name, fmt.Sprintf("the content of %s, for %s", file, in.Field), filepath.Clean(file)})
 	}
 }
 

@@ -130,3 +130,15 @@ func TestSampleRecipientsProtectNoCluster(t *testing.T) {
 		}
 	})
 }
+
+func TestScheduledRotationAddsNoRecipient(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.encryptState()
+		s.reach("cp-1")
+		key, err := age.GenerateX25519Identity()
+		must(t, err)
+		s.edit("ageRecipients: [", "ageRecipients: ["+key.Recipient().String()+", ")
+		s.exits(3, "certs rotate --certificates-only --yes", key.Recipient().String(), "apply the new recipients first: clusterctl up cluster.yaml")
+		s.exits(2, "plan --detailed-exitcode", "granted to "+key.Recipient().String())
+	})
+}

@@ -19,7 +19,7 @@ state_branch=clusterctl-state
 branch=${GITHUB_REF_NAME:-${CI_COMMIT_BRANCH:-$(git branch --show-current)}}
 # This link leads to the job's temporary directory, so that save-state can clean up after a killed job.
 work_link=$(git rev-parse --absolute-git-dir)/clusterctl-job
-work='' canceled='' arguments=() specs=()
+work='' canceled='' plan_name='' arguments=() specs=()
 export GIT_{AUTHOR,COMMITTER}_NAME=clusterctl GIT_{AUTHOR,COMMITTER}_EMAIL=clusterctl@example.com
 
 fail() {
@@ -51,9 +51,8 @@ install_credentials() {
     path=${path/#\~/$work}
     [ -n "${!name:-}" ] || fail "$name is not set: add it as a CI secret"
     # A pull request must not redirect a secret with a symbolic link.
-    if [ -e "$path" ] || [[ $path != "$work"/* && $(realpath -m "$path") != "$(pwd -P)/$path" ]]; then
-      fail "cannot write $name to $path, which exists or leads through a symbolic link"
-    fi
+    [[ $path == "$work"/* || $(realpath -m "$path") == "$(pwd -P)/$path" ]] || fail "cannot write $name to $path, which leads through a symbolic link"
+    [ ! -e "$path" ] || fail "cannot write $name to $path, which exists; if that file is in Git, remove it and replace the secret"
     echo "$path" >>"$work/written"
     printf '%s\n' "${!name}" | install -D -m 600 /dev/stdin "$path"
     unset "$name"
@@ -175,9 +174,8 @@ save_plan() {
 
 # The plan that was applied last stays valid, so that the up job can be repeated.
 load_plan() {
-  local name
-  for name in "$(plan_id)" applied; do
-    if remote fetch "+refs/clusterctl-plans/$name:refs/clusterctl/plan" 2>/dev/null && git show refs/clusterctl/plan:plan.json >"$work/plan.json" &&
+  for plan_name in "$(plan_id)" applied; do
+    if remote fetch "+refs/clusterctl-plans/$plan_name:refs/clusterctl/plan" 2>/dev/null && git show refs/clusterctl/plan:plan.json >"$work/plan.json" &&
       [ "$(git log -1 --format=%s refs/clusterctl/plan)" = "$(plan_checksum)" ]; then
       return 0
     fi
@@ -190,7 +188,7 @@ check_out_request() {
   local tip merged
   tip=$(git rev-parse HEAD)
   remote fetch "$REQUEST_REF"
-  [ "$(git rev-parse FETCH_HEAD)" = "${COMMIT:-}" ] || fail "the request's last commit is $(git rev-parse FETCH_HEAD), not the reviewed commit ${COMMIT:-}"
+  [ "$(git rev-parse FETCH_HEAD)" = "${COMMIT:-}" ] || fail "the request's last commit is $(git rev-parse FETCH_HEAD), not ${COMMIT:-}; pass the full SHA of the reviewed commit"
   merge FETCH_HEAD "the request"
   merged=$(git rev-parse HEAD)
   git reset --quiet --hard "$tip"
@@ -296,7 +294,7 @@ plan)
 up)
   [ -z "${DEADLINE_MINUTES:-}" ] || arguments=(--deadline "$(date -u -d "$DEADLINE_MINUTES minutes" +%FT%TZ)")
   retry apply_plan
-  remote push +refs/clusterctl/plan:refs/clusterctl-plans/applied ":refs/clusterctl-plans/$(plan_id)"
+  [ "$plan_name" = applied ] || remote push +refs/clusterctl/plan:refs/clusterctl-plans/applied ":refs/clusterctl-plans/$plan_name"
   ;;
 drift) show_plan --detailed-exitcode ;;
 backup) for_each_spec clusterctl etcd backup --prune ;;
