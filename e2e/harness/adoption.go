@@ -137,7 +137,8 @@ func (a *Adoption) ownStaticPods(t *testing.T) string {
 	var out string
 	for _, h := range a.Kubeadm.Nodes() {
 		out += h.Name + ": " + a.Kubeadm.Shell(t, h.Name,
-			`crictl --timeout 60s ps --quiet --name '^(agent|kube-vip)$' 2>/dev/null | sort | xargs`) + "\n"
+			`running=$(ctr --namespace k8s.io tasks list --quiet)
+ctr --namespace k8s.io containers list --quiet 'labels."io.kubernetes.container.name"~="^(agent|kube-vip)$"' | grep -xF "$running" | sort | xargs`) + "\n"
 	}
 	return out
 }
