@@ -133,3 +133,16 @@ func TestPlanNamesARenamedHost(t *testing.T) {
 		s.exits(0, "plan", "w-1 is renamed to w-9")
 	})
 }
+
+func TestDiagnosisOfAPausedUpgrade(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1")
+		s.version = versions[1]
+		s.layOut("cp-1 w-1")
+		s.exits(0, "upgrade --yes --pause-after apiserver")
+		report := s.run("doctor", nil).Stdout
+		if !strings.Contains(report, "an upgrade is paused after apiserver") || !strings.Contains(report, "when the paused upgrade may continue") {
+			t.Error(report)
+		}
+	})
+}

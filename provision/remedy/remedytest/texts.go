@@ -119,7 +119,7 @@ func Texts(t testing.TB, root string) (remedies, plain map[string][]string) {
 			ast.Inspect(f, look)
 		}
 		for _, name := range p.EmbedFiles {
-			if path.Ext(name) == ".sh" {
+			if path.Ext(name) == ".sh" && p.ImportPath != module+"examples" { // Those scripts belong to the user.
 				inScript(t, p.Dir, name, plain)
 			}
 		}
