@@ -207,8 +207,9 @@ samples:
   - host: *hostConfig
   - controlPlane: {host: *hostConfig}
   - workers: [{host: *hostConfig}]
-  - host: {firewalld: ignore => manage, ufw: ignore => manage, etcdClients: cluster => controlPlane, selinux: ignore => manage, ignorePreflight: [swap => memory]}
+  - host: {firewalld: ignore => manage, ufw: ignore => manage, selinux: ignore => manage, ignorePreflight: [swap => memory]}
   - {allowRemove: [a => b], peers: [a => b]}
+  - host: {etcdClients: cluster => controlPlane}
   - network: {mtu: 1300 => 1400, vxlanPort: 4790 => 4791, kubeProxy: iptables => ipvs, exposeKubeProxyMetrics: *flag}
   - network: {cni: none => calico, ports: [udp/4790 => udp/4791]}
   - network: {cni: none, daemonSet: a/a => a/b}
