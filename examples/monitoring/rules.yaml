@@ -32,7 +32,7 @@ spec:
           expr: max(clusterctl_offsite_backup_enabled) > 0 unless on() clusterctl_offsite_backup_timestamp_seconds
           for: 2h
           labels: {severity: critical}
-          annotations: {summary: The spec asks for uploads, but no host has ever uploaded a backup of etcd.}
+          annotations: {summary: "The spec asks for uploads, but no host has ever uploaded a backup of etcd."}
         - alert: RestoreTestFailed
           expr: clusterctl_job_failed{name="etcd-drill"} > 0
           labels: {severity: critical}
