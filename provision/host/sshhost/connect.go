@@ -136,6 +136,9 @@ func (h *Host) connect(ctx context.Context, a *attempt) {
 // connectRetrying connects; what is marked transient is tried again within the deadline, which is short where a host
 // was silent before. A login that waits for a person has a limit of its own.
 func (h *Host) connectRetrying(ctx context.Context, a *attempt) (*link, error) {
+	if earlier, silent := h.o.silent.Load(h.name); silent && h.o.Brief {
+		return nil, new(earlier.(host.UnreachableError))
+	}
 	timeout := h.o.ConnectTimeout
 	_, silent := h.o.silent.LoadAndDelete(h.name)
 	if silent && h.ssh.Proxy == nil {
@@ -160,7 +163,7 @@ func (h *Host) connectRetrying(ctx context.Context, a *attempt) (*link, error) {
 		var t *transientError
 		if !errors.As(err, &t) || n == maxAttempts || silent || time.Until(deadline) <= wait {
 			if failed.Cause == host.NoAnswer {
-				h.o.silent.Store(h.name, true)
+				h.o.silent.Store(h.name, *failed)
 			}
 			return nil, failed
 		}

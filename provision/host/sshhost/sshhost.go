@@ -51,7 +51,8 @@ type Options struct {
 	LinkTimeout    time.Duration // a link silent for so long is dead; default 15 s
 	MaxSessions    int           // sessions open at the same moment, the rest queue; default 8
 
-	// Brief allows a quarter of ConnectTimeout for hosts without a proxy command. It is for a diagnosis, which waits for no boot.
+	// Brief allows a quarter of ConnectTimeout for hosts without a proxy command, and does not try a silent host again.
+	// It is for a diagnosis, which waits for no boot.
 	Brief bool
 
 	// Dial makes the network connection. nil: net.Dialer. Not used behind a bastion.
