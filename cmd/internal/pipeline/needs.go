@@ -60,7 +60,7 @@ func problems(c *spec.Cluster, stateInGit bool) (out []string) {
 			out = append(out, fact+"; "+string(do))
 		}
 	}
-	s, cloud := c.Spec, cloudOf(c)
+	s, cloud := c.Spec, c.Spec.Provider.Cloud()
 	if s.Provider.Local != nil {
 		return []string{"a pipeline cannot manage a local cluster"}
 	}
@@ -71,22 +71,10 @@ func problems(c *spec.Cluster, stateInGit bool) (out []string) {
 	return out
 }
 
-func cloudOf(c *spec.Cluster) *spec.CloudSettings {
-	switch p := c.Spec.Provider; {
-	case p.AWS != nil:
-		return &p.AWS.CloudSettings
-	case p.GCP != nil:
-		return &p.GCP.CloudSettings
-	case p.VSphere != nil:
-		return &p.VSphere.CloudSettings
-	}
-	return nil
-}
-
 // addCredentials adds the secrets that no field of the spec names.
 func (n *Needs) addCredentials(c *spec.Cluster) {
 	s, backend := c.Spec, ""
-	if cloud := cloudOf(c); cloud != nil {
+	if cloud := c.Spec.Provider.Cloud(); cloud != nil {
 		backend = cloud.Backend
 	}
 	aws := s.Provider.AWS != nil || s.State.S3 != nil || s.Etcd.BackupBucket != nil || strings.HasPrefix(backend, "s3:")
