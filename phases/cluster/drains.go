@@ -52,7 +52,7 @@ func (c *Model) KubeletDisruptsPods(h inventory.Host) bool {
 
 // IsWorkload reports whether a drain would evict a pod that does not belong to a bundled add-on.
 func (c *Model) IsWorkload(p *corev1.Pod) bool {
-	if kube.DaemonPod(p) || kube.StaticPod(p) || kube.VolumeHelperPod(p) || kube.PodEnded(p) {
+	if kube.DaemonPod(p) || kube.NodeOwned(p) || kube.VolumeHelperPod(p) || kube.PodEnded(p) {
 		return false
 	}
 	owner := metav1.GetControllerOfNoCopy(p)

@@ -60,7 +60,7 @@ func Predict(ctx context.Context, api kubernetes.Interface, fate func(*corev1.Po
 	jobs := map[Workload][]jobPod{}
 	const running = "status.phase!=Succeeded,status.phase!=Failed,spec.nodeName!="
 	err := kube.EachPod(ctx, api, metav1.NamespaceAll, metav1.ListOptions{FieldSelector: running}, func(p *corev1.Pod) {
-		if p.DeletionTimestamp != nil || kube.StaticPod(p) || kube.DaemonPod(p) {
+		if p.DeletionTimestamp != nil || kube.NodeOwned(p) || kube.DaemonPod(p) {
 			return
 		}
 		f, w, node := fate(p), OwnerOf(p), p.Spec.NodeName

@@ -43,7 +43,7 @@ func (w Workload) stateless() bool {
 
 // workloadOf returns a pod's workload. Static pods, bare pods and pods that run to completion have none.
 func workloadOf(p *corev1.Pod) (Workload, bool) {
-	if owner := metav1.GetControllerOfNoCopy(p); owner == nil || owner.Kind == "Node" || kube.RunsToCompletion(p) {
+	if metav1.GetControllerOfNoCopy(p) == nil || kube.NodeOwned(p) || kube.RunsToCompletion(p) {
 		return Workload{}, false
 	}
 	return OwnerOf(p), true

@@ -59,6 +59,12 @@ func StaticPod(p *corev1.Pod) bool {
 	return mirror
 }
 
+// NodeOwned reports whether a pod belongs to its node instead of a workload: a static pod, or the pod of a host test.
+func NodeOwned(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(p)
+	return StaticPod(p) || owner != nil && owner.Kind == "Node"
+}
+
 // DaemonPod reports whether a DaemonSet controls a pod.
 func DaemonPod(p *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(p)

@@ -70,7 +70,7 @@ func (f *finder) readWorkloads(ctx context.Context) error {
 		add(title("CronJob", o.ObjectMeta), o.Spec.JobTemplate.Spec.Template.Spec)
 	}
 	return kube.EachPod(ctx, f.API, metav1.NamespaceAll, all, func(p *corev1.Pod) {
-		if owner := disruption.OwnerOf(p); owner.Kind != "Node" && !kube.PodEnded(p) {
+		if owner := disruption.OwnerOf(p); !kube.NodeOwned(p) && !kube.PodEnded(p) {
 			add(owner.String(), p.Spec)
 		}
 	})
