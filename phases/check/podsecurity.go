@@ -8,9 +8,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/pod-security-admission/api"
-	"k8s.io/pod-security-admission/policy"
 
 	"clusterctl/components/kubernetes"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
@@ -30,7 +30,17 @@ func Irreplaceable(ctx context.Context, e *engine.Env, planned []engine.Planned)
 	if !moves && !changes {
 		return nil
 	}
-	return inadmissible(ctx, e, moves)
+	return inadmissible(ctx, e, mustMovePods(e.Cluster, planned))
+}
+
+// mustMovePods reports whether a plan evicts pods, apart from the optional drains, which leave inadmissible pods in place.
+func mustMovePods(c *cluster.Model, planned []engine.Planned) bool {
+	for s := range engine.Each(planned) {
+		if h, _ := c.Inventory.Get(s.Key.Host); s.Verb == plan.Drain && !c.DrainMayFail(h) {
+			return true
+		}
+	}
+	return len(Evacuated(planned)) > 0
 }
 
 // podSecurity covers the evictions of a plan and those of a rolling reboot.
@@ -43,33 +53,27 @@ func podSecurity(ctx context.Context, in Input) []finding.Finding {
 
 // inadmissible reports running pods that Pod Security would reject. They are errors if the run moves pods.
 func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Finding {
-	judge, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
-	if err != nil {
-		return nil
-	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
-	refused := func(p *corev1.Pod, level api.Level) string {
-		at := api.LevelVersion{Level: level, Version: api.LatestVersion()}
-		result := policy.AggregateCheckResults(judge.EvaluatePod(at, &p.ObjectMeta, &p.Spec))
-		return result.ForbiddenDetail()
-	}
-	wanted, complies := api.Level(e.Cluster.Spec.Spec.Kubernetes.PodSecurity), api.LevelBaseline
+	admission, err := e.PodSecurity(ctx)
+	wanted, complies := admission.Level, api.LevelBaseline
 	first, ends, namespaces := "", false, []string(nil)
-	err = remadePods(ctx, e, func(p *corev1.Pod) {
-		why := refused(p, wanted)
-		if why == "" {
-			return
-		}
-		if first == "" {
-			first = fmt.Sprintf("%s/%s: %s", p.Namespace, p.Name, why)
-		}
-		if refused(p, complies) != "" {
-			complies = api.LevelPrivileged
-		}
-		ends = ends || moves && metav1.GetControllerOf(p).Kind != "DaemonSet"
-		namespaces = append(namespaces, p.Namespace)
-	})
+	if err == nil {
+		err = kube.EachPod(ctx, e.Kube, metav1.NamespaceAll, metav1.ListOptions{}, func(p *corev1.Pod) {
+			why := admission.Violation(p, wanted)
+			if why == "" {
+				return
+			}
+			if first == "" {
+				first = fmt.Sprintf("%s/%s: %s", p.Namespace, p.Name, why)
+			}
+			if admission.Violation(p, complies) != "" {
+				complies = api.LevelPrivileged
+			}
+			ends = ends || moves && !kube.DaemonPod(p)
+			namespaces = append(namespaces, p.Namespace)
+		})
+	}
 	if err != nil {
 		return unchecked("", "whether running pods pass Pod Security admission", err)
 	}
@@ -86,27 +90,4 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 		found.Message += "; the planned node drains would evict these pods"
 	}
 	return []finding.Finding{found}
-}
-
-// remadePods are those that a controller makes again when they end, in namespaces that go by the API servers' level.
-func remadePods(ctx context.Context, e *engine.Env, visit func(*corev1.Pod)) error {
-	namespaces, err := e.Kube.CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return err
-	}
-	own := map[string]bool{metav1.NamespaceSystem: true}
-	for _, n := range namespaces.Items {
-		if _, said := n.Labels[api.EnforceLevelLabel]; said {
-			own[n.Name] = true
-		}
-	}
-	exempt := e.Cluster.Spec.Spec.Kubernetes.PodSecurityExemptions
-	return kube.EachPod(ctx, e.Kube, metav1.NamespaceAll, metav1.ListOptions{}, func(p *corev1.Pod) {
-		if class := p.Spec.RuntimeClassName; slices.Contains(exempt.Namespaces, p.Namespace) || class != nil && slices.Contains(exempt.RuntimeClasses, *class) {
-			return
-		}
-		if owner := metav1.GetControllerOf(p); !own[p.Namespace] && owner != nil && owner.Kind != "Node" && !kube.PodEnded(p) {
-			visit(p)
-		}
-	})
 }

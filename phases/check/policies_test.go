@@ -205,6 +205,7 @@ func TestPodsThatTheAPIWouldNotTakeAgainAreNamed(t *testing.T) {
 		"the level is raised":          {"restricted", "shop", "ReplicaSet", false, []plan.Step{stricter}, finding.SeverityWarning, path + "baseline"},
 		"and nodes are drained":        {"restricted", "shop", "ReplicaSet", false, []plan.Step{stricter, drains, restarts}, finding.SeverityError, path + "baseline"},
 		"it was raised before":         {"baseline", "shop", "ReplicaSet", true, []plan.Step{drains, restarts}, finding.SeverityError, path + "privileged"},
+		"the drain is optional":        {"baseline", "shop", "ReplicaSet", true, []plan.Step{{Key: resource.Key{Host: "cp-1"}, Verb: plan.Drain}, restarts}, finding.SeverityWarning, path + "privileged"},
 		"a drain does not end the pod": {"baseline", "shop", "DaemonSet", true, []plan.Step{drains, restarts}, finding.SeverityWarning, path + "privileged"},
 		"the pod complies":             {"baseline", "shop", "ReplicaSet", false, []plan.Step{stricter, drains, restarts}, "", ""},
 		"its namespace has a level":    {"restricted", "own", "ReplicaSet", true, []plan.Step{stricter, drains, restarts}, "", ""},
@@ -212,7 +213,8 @@ func TestPodsThatTheAPIWouldNotTakeAgainAreNamed(t *testing.T) {
 		"nothing changes":              {"restricted", "shop", "ReplicaSet", true, nil, "", ""},
 	} {
 		e := withPolicy(spec.Network{})
-		e.Cluster.Spec.Spec.Kubernetes.PodSecurity = c.level
+		e.Cluster.Spec.Spec.Kubernetes.PodSecurity, e.Cluster.Spec.Spec.ControlPlane.Schedulable = c.level, new(false)
+		e.Cluster.Inventory.Hosts = []inventory.Host{{Name: "cp-1", Role: inventory.ControlPlane}, {Name: "w-1", Role: inventory.Worker}, {Name: "w-2", Role: inventory.Worker}}
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "web"}, Spec: corev1.PodSpec{HostNetwork: c.hostNetwork, Containers: []corev1.Container{{Name: "web"}}}}
 		if c.owner != "" {
 			pod.OwnerReferences = []metav1.OwnerReference{{Kind: c.owner, Controller: new(true)}}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"clusterctl/phases/access"
 	"clusterctl/phases/disruption"
 	"clusterctl/phases/drain"
@@ -42,7 +44,7 @@ type Disruption struct {
 	Drain       *drain.Options
 	Leaves      bool // the node is drained for good
 
-	DrainMayFail bool // pods that block the drain cause only a warning
+	DrainMayFail bool // pods that block the drain cause only a warning, and those that could not be recreated stay
 
 	Steps  []plan.Step
 	Undo   Undo                        // of the steps
@@ -174,6 +176,15 @@ func (p *procedure) drain(ctx context.Context) error {
 		if p.Leaves {
 			if err := p.withdraw(ctx, name); err != nil {
 				return err
+			}
+		}
+		if p.DrainMayFail {
+			admission, err := p.PodSecurity(ctx)
+			if err != nil {
+				return access.At(name, fmt.Errorf("cannot drain the node: %w", err))
+			}
+			o.Only = func(pod *corev1.Pod) bool {
+				return !kube.DaemonPod(pod) && admission.Violation(pod, admission.Level) == ""
 			}
 		}
 		err := drain.Node(ctx, p.Kube, name, o, p.Events)
