@@ -27,13 +27,14 @@ func (o *Operation) Revoke(ctx context.Context, leaked string, materials []pki.M
 		return nil, err
 	}
 	o.revokes, o.lostWorkers = leaked, map[string]bool{}
+	defer o.withoutIsolatedWorkers(ctx)()
 	result, err := o.revoke(ctx, stored, materials)
 	if err != nil {
 		err = errors.Join(err, errors.New(pending.List(pending.Records{Spec: o.Spec.Path, Leaked: []string{leaked}})[0].Text()))
 	} else {
 		err = o.closeRevocation()
 		for _, name := range slices.Sorted(maps.Keys(o.lostWorkers)) {
-			o.warn("certificates", "%s was unreachable, and cannot rejoin the cluster with its old certificates; %s", name, remedy.Textf("when the host is back, run: clusterctl up %s", o.Spec.Path))
+			o.warn("certificates", "%s was unreachable or isolated, and cannot rejoin the cluster with its old certificates; %s", name, remedy.Textf("when the host is back, run: clusterctl up %s", o.Spec.Path))
 		}
 	}
 	return result, cmp.Or(err, o.saveKeys(ctx))

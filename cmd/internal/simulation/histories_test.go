@@ -92,6 +92,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 upgrade:cp-1 older-state job:certificates",
 		"found:1 grow@35 upgrade",
 		"found:3 partition:cp-1 job:repair=0 reboot:w-1=0",
+		"found:3 partition:w-1 months revoke:kubeconfig=0 heal up=0",
 		"found:compact upgrade@60 upgrade=0",
 		"found:3 power-off:cp-3 shrink:cp-1=0 lose-disk:cp-1",
 		"found:1 grow@1 lose-state=0",
