@@ -202,7 +202,7 @@ func (h *Host) connectOnce(ctx context.Context, patience time.Duration) (*link, 
 		client, err := h.login(ctx, creds, patience)
 		if err == nil {
 			h.remember(creds.last)
-			return newLink(client, h.o.KeepAlive, h.o.LinkTimeout), nil
+			return newLink(client, h.o.KeepAlive, h.o.LinkTimeout, h.noteSilence), nil
 		}
 		var refused *loginError
 		more := errors.As(err, &refused) && creds.left() > 0 && creds.left() < before

@@ -16,6 +16,7 @@ func (e *silentError) Error() string { return fmt.Sprintf("no response for %v", 
 // link is one live SSH connection.
 type link struct {
 	client   *ssh.Client
+	silenced func()
 	sessions int           // open ones; guarded by the host's mu
 	gone     chan struct{} // closed when the connection is over; cause is set by then
 
@@ -24,9 +25,9 @@ type link struct {
 }
 
 // newLink watches over a connection: it is probed every interval, and ended when it has been
-// silent for the time within.
-func newLink(client *ssh.Client, every, within time.Duration) *link {
-	l := &link{client: client, gone: make(chan struct{})}
+// silent for the time within. silenced is called before that.
+func newLink(client *ssh.Client, every, within time.Duration, silenced func()) *link {
+	l := &link{client: client, silenced: silenced, gone: make(chan struct{})}
 	go func() {
 		l.end(client.Wait())
 		close(l.gone)
@@ -86,6 +87,7 @@ func (l *link) keepAlive(every, within time.Duration) {
 				return
 			}
 		case <-patience.C:
+			l.silenced()
 			l.end(&silentError{after: within})
 			return
 		}

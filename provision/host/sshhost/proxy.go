@@ -116,7 +116,14 @@ type drops struct{ last atomic.Int64 }
 
 func (d *drops) note() { d.last.Store(time.Now().UnixNano()) }
 
-// LastDrop returns when a proxy command last ended an open connection.
+// noteSilence counts a silent connection as a drop, because a tunnel can hang without closing its pipe.
+func (h *Host) noteSilence() {
+	if h.ssh.Proxy != nil || h.jump != nil && h.jump.ssh.Proxy != nil {
+		h.o.drops.note()
+	}
+}
+
+// LastDrop returns when a proxy command last ended an open connection, or stopped carrying it.
 func (f *Fleet) LastDrop() time.Time { return time.Unix(0, f.o.drops.last.Load()) }
 
 func (c *proxyConn) awaitExit(limit time.Duration) bool {

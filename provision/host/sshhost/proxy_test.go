@@ -40,6 +40,29 @@ func TestProxyCommandCarriesTheConnectionAndIsStopped(t *testing.T) {
 	_ = wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "accept the key by connecting once through the proxy command: clusterctl ssh SPEC HOST")
 }
 
+func TestProxyCommandThatHangsCountsAsADrop(t *testing.T) {
+	t.Parallel()
+	inv := proxied(t, "bash", "-c", `exec 3<>/dev/tcp/%h/%p; cat <&3 & echo $! >%n.pid; cat >&3; kill -KILL $!`)
+	fleet := sshhost.NewFleet(sshhost.Options{Home: t.TempDir(), KeepAlive: 100 * time.Millisecond, LinkTimeout: 2 * time.Second})
+	h, began := fleet.Open(inv), time.Now()
+	t.Cleanup(func() { _ = h.Close() })
+	if err := hello(t, h); err != nil {
+		t.Fatal(err)
+	}
+	text, _ := os.ReadFile(filepath.Join(inv.SSH.Proxy.Dir, "h1.pid"))
+	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err == nil {
+		err = syscall.Kill(pid, syscall.SIGSTOP)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = hello(t, h) // It ends when the connection is given up.
+	if !fleet.LastDrop().After(began) {
+		t.Error("a silent tunnel is no drop")
+	}
+}
+
 func TestProxyCommandFailuresAreExplained(t *testing.T) {
 	t.Parallel()
 	options := sshhost.Options{ConnectTimeout: time.Second}
