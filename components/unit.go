@@ -15,12 +15,12 @@ import (
 
 // Service is a systemd service of ours (systemd.service(5)).
 type Service struct {
-	Name             string // without suffix
-	Description      string
-	Type             string // notify where the program says READY=1, else exec
-	After, Wants     []string
-	Requires, PartOf string   // one unit each; may be empty
-	Environment      []string // NAME=value
+	Name         string // without suffix
+	Description  string
+	Type         string // notify where the program says READY=1, else exec
+	After, Wants []string
+	PartOf       string   // one unit; may be empty
+	Environment  []string // NAME=value
 	// EnvironmentFile is a file of such lines, with a - before it where it may be missing; empty: none.
 	EnvironmentFile string
 	Before          [][]string // commands run before the start, as argument vectors
@@ -83,14 +83,14 @@ func (s Service) File(host string) (resource.File, error) {
 func (s Service) Text() ([]byte, error) {
 	data := struct {
 		Description, Type, ExecStart, KillMode, StartTimeout, StopTimeout, RestartSec string
-		EnvironmentFile, Requires, PartOf                                             string
+		EnvironmentFile, PartOf                                                       string
 		After, Wants, Environment, ExecStartPre, Hidden, Settings                     []string
 		Delegate, Limits, Web, Confined, Networks, Dumps                              bool
 		OOMScoreAdjust                                                                int
 		User                                                                          string
 		Reads                                                                         bool
 	}{
-		Description: EscapeUnit(s.Description), Type: s.Type, ExecStart: CommandLine(s.Args), After: s.After, Wants: s.Wants, Requires: s.Requires, PartOf: s.PartOf,
+		Description: EscapeUnit(s.Description), Type: s.Type, ExecStart: CommandLine(s.Args), After: s.After, Wants: s.Wants, PartOf: s.PartOf,
 		KillMode: "control-group", StartTimeout: seconds(s.StartTimeout, defaultStartTimeout), StopTimeout: seconds(s.StopTimeout, defaultStopTimeout),
 		EnvironmentFile: s.EnvironmentFile, RestartSec: "1s", Delegate: s.Delegate, Limits: s.Limits, Web: s.Web, Confined: s.Confined, Networks: s.Networks, Dumps: s.Dumps, OOMScoreAdjust: s.OOMScore, User: s.User, Reads: s.Reads, Hidden: s.Hidden, Settings: s.settings,
 	}

@@ -3,6 +3,7 @@
 package kubernetes
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -70,13 +71,13 @@ func service(n components.Node, component, kind string, args []string, after []s
 	if server {
 		stop = shutdownDelay(n) + 28*time.Second // for requests that are under way
 	}
-	requires := ""
-	if server && balancer.BalancesEtcd(n) {
-		requires = balancer.EtcdName + ".service"
+	wants := []string{"network-online.target"}
+	if server && balancer.BalancesEtcd(n) { // With Requires, systemd would restart the API server after a crash of the balancer.
+		wants = append(wants, balancer.EtcdName+".service")
 	}
 	unit, err := components.Service{
-		Name: component, Requires: requires, Description: "Kubernetes " + strings.TrimPrefix(component, "kube-"), Type: kind,
-		After: append([]string{"network-online.target"}, after...), Wants: []string{"network-online.target"},
+		Name: component, Description: "Kubernetes " + strings.TrimPrefix(component, "kube-"), Type: kind,
+		After: slices.Concat(wants, after), Wants: wants,
 		Args: append([]string{link.Path}, args...), Limits: n.Facts.SysResource, OOMScore: -900, Detached: server, StopTimeout: stop,
 		Tables: tables, Confined: !proxy, Networks: proxy,
 	}.On(n).Resources(n.Host.Name, append([]resource.Resource{binary}, reads...)...)

@@ -49,6 +49,9 @@ func (b *balancer) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	b.config = c
+	b.pool.onCut = func(backend, why string, connections int) {
+		b.log.Warn("Cut the connections to a backend", "backend", backend, "connections", connections, "reason", why)
+	}
 	failed := make(chan error, len(c.Listen)+1)
 	closers, err := b.listen(c, failed)
 	defer func() {

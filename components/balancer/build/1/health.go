@@ -33,6 +33,7 @@ type result struct {
 // health is what the checks have shown of a backend.
 type health struct {
 	last    result
+	recent  window
 	ready   bool
 	started bool // was ready since it was last out of reach: its caches are filled
 	passed  int  // checks passed in a row
@@ -48,6 +49,7 @@ func (h *health) record(r result) {
 	if h.changed.IsZero() || (r.verdict == ready) != (h.passed > 0) {
 		h.changed = r.ended
 	}
+	h.recent = h.recent.with(r)
 	if h.last = r; r.verdict == ready {
 		h.passed, h.clusterID, h.revision = h.passed+1, r.clusterID, r.revision
 	} else {
@@ -63,14 +65,29 @@ func (h *health) record(r result) {
 	}
 }
 
-// steady reports whether the backend has passed every check for the time of a probation.
-func (h *health) steady() bool { return h.ready && h.last.ended.Sub(h.changed) >= probation }
+// Shares of the window. A backend stalls from the first on, and is calm below the second.
+const stallingShare, calmShare = 0.5, 0.1
 
-// replaces reports whether this backend has worked while another one has not for cutAfter.
+// steady reports whether the backend has passed every check for the time of a probation, and is calm.
+func (h *health) steady() bool {
+	return h.ready && h.last.ended.Sub(h.changed) >= probation && h.recent.stalledShare() < calmShare
+}
+
+// replaces reports whether this backend has worked while another one has not for cutAfter. A slow backend passes its checks
+// by chance, so it replaces one that accepts connections only if they have differed for a whole window.
 func (h *health) replaces(other *health) bool {
 	failed := other.last.ended
+	if h.recent.slow() && other.last.verdict != unreachable && (!h.recent.flawless() || failed.Sub(other.changed) < windowLength) {
+		return false
+	}
 	return other.passed == 0 && !other.broken.IsZero() && failed.Sub(other.broken) >= cutAfter &&
 		h.ready && failed.Sub(h.changed) >= lead && failed.Sub(h.last.began) < checkTimeout
+}
+
+// outpaces reports whether this etcd member has been calm for a window in which another one has mostly stalled.
+func (h *health) outpaces(other *health) bool {
+	return h.clusterID != 0 && h.ready && h.last.ended.Sub(h.changed) >= windowLength && other.last.ended.Sub(h.last.began) < 2*checkTimeout &&
+		h.recent.stalledShare() < calmShare && other.recent.stalledShare() >= stallingShare
 }
 
 // supersedes reports whether another etcd member belongs to a cluster that this one's has replaced. A restore gives etcd a new

@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -110,4 +112,55 @@ func TestNewConnectionWaitsForACheck(t *testing.T) {
 			t.Error("a client goes to a server that has restarted since its last check")
 		}
 	})
+}
+
+// cutsWithin checks each etcd member on the balancer's schedule, and reports whether the first one loses its connection.
+func cutsWithin(period time.Duration, latency func(member int, at time.Duration) time.Duration) bool {
+	p, start := newPool("Abc"), time.Unix(1, 0)
+	l, began, ends := connect(p, p.members[0]), make([]time.Duration, 3), make([]time.Duration, 3)
+	for i := range ends {
+		ends[i] = min(latency(i, 0), checkTimeout)
+	}
+	for slices.Min(ends) < period {
+		i := slices.Index(ends, slices.Min(ends))
+		r := result{began: start.Add(began[i]), ended: start.Add(ends[i]), clusterID: 1}
+		if ends[i]-began[i] == checkTimeout {
+			r.verdict = stuck
+		}
+		p.record(p.members[i], r)
+		began[i] = ends[i] + p.pause(p.members[i], etcdPace, r.ended)
+		ends[i] = began[i] + min(latency(i, began[i]), checkTimeout)
+	}
+	return l.cut
+}
+
+func TestFailoverComparesMembersOverAWindow(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	between := func(least, most time.Duration) func(int, time.Duration) time.Duration {
+		return func(int, time.Duration) time.Duration { return least + time.Duration(random.Int64N(int64(most-least))) }
+	}
+	stalls := func(members int, stall, work, otherwise time.Duration) func(int, time.Duration) time.Duration {
+		return func(member int, at time.Duration) time.Duration {
+			if into := at % (stall + work); member < members && into >= work {
+				return otherwise + stall + work - into
+			}
+			return otherwise
+		}
+	}
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		latency func(int, time.Duration) time.Duration
+		cut     bool
+	}{
+		"all are slow":                    {between(500*ms, 2500*ms), false},
+		"all are slower":                  {between(1000*ms, 3000*ms), false},
+		"all stall together":              {stalls(3, 3500*ms, 1000*ms, ms), false},
+		"one stalls most of the time":     {stalls(1, 3500*ms, 1000*ms, ms), true},
+		"one stalls now and then":         {stalls(1, 1500*ms, 10000*ms, ms), false},
+		"one hangs while others are slow": {stalls(1, time.Hour, 5000*ms, 800*ms), true},
+	} {
+		if got := cutsWithin(time.Minute, c.latency); got != c.cut {
+			t.Errorf("%s: cut = %t", name, got)
+		}
+	}
 }

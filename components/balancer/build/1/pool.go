@@ -30,6 +30,7 @@ type link struct {
 type pool struct {
 	mu      sync.Mutex
 	members []*member
+	onCut   func(backend, why string, connections int) // may be nil
 }
 
 // set replaces the backends. A backend that stays (same name and address)
@@ -113,20 +114,40 @@ func (p *pool) record(m *member, r result) (changed bool) {
 	close(m.checked)
 	m.checked = make(chan struct{})
 	for _, bad := range p.members {
-		if len(bad.conns) > 0 && (p.fenced(bad) || slices.ContainsFunc(p.members, func(o *member) bool { return o.replaces(&bad.health) })) {
+		if why := p.unfit(bad); why != "" {
 			bad.evicted = true
-			bad.cutAll()
+			if cut := bad.cutAll(); cut > 0 && p.onCut != nil {
+				p.onCut(bad.Name, why, cut)
+			}
 		}
 	}
 	return m.ready != was
 }
 
+// unfit returns why a member must lose its connections, or "". The caller holds the lock.
+func (p *pool) unfit(m *member) string {
+	switch {
+	case len(m.conns) == 0:
+	case p.fenced(m):
+		return "it has missed a restore"
+	case slices.ContainsFunc(p.members, func(o *member) bool { return o.replaces(&m.health) }):
+		return "it fails its checks, and another backend passes them"
+	case slices.ContainsFunc(p.members, func(o *member) bool { return o.outpaces(&m.health) }):
+		return "it stalls most of the time, and another member does not"
+	}
+	return ""
+}
+
 // cutAll closes both ends of every link; the caller holds the lock. The links
-// leave the member when their copying ends.
-func (m *member) cutAll() {
+// leave the member when their copying ends. It returns how many were open.
+func (m *member) cutAll() (open int) {
 	for l := range m.conns {
+		if !l.cut {
+			open++
+		}
 		l.close()
 	}
+	return open
 }
 
 func (l *link) close() {
