@@ -38,7 +38,8 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
       - name: agent
-        image: "` + release.NewFormat().ImageName(release.PauseImage) + `"
+        image: "` + release.NewFormat().ImageName(release.PauseImage) + `{{ .Values.suffix }}"
+        env: [{name: EDITION, value: "{{ .Values.edition }}"}]
         imagePullPolicy: Never
 `
 
@@ -112,6 +113,22 @@ func TestCNIWithAStandInAgent(t *testing.T) {
 		writeBesideSpec(t, c, "pools.yaml", harness.Replace(t, pool, ", nat: true", ""))
 		c.CLI(t, "plan", c.Spec).Says(t, "spec.ranges[0].nat differs")
 		writeBesideSpec(t, c, "pools.yaml", pool)
+	})
+	t.Run("HarmfulValueRestoresThePreviousRelease", func(t *testing.T) {
+		revisions := func() string {
+			return c.Kubectl(t, "--namespace=kube-system", "get", "secrets", "--selector=owner=helm", "--output=jsonpath={.items[*].metadata.labels.status}")
+		}
+		c.Edit(t, "own: mine", "own: other, suffix: missing")
+		c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, "imagePullPolicy is Never", "was rolled back; it had reached 1 of 2 nodes")
+		c.Edit(t, "own: other, suffix: missing", "own: mine")
+		if planIsEmpty(t); revisions() != "deployed" {
+			t.Errorf("the release has the revisions %q", revisions())
+		}
+		for _, edit := range [][2]string{{"own: mine", "own: mine, edition: second"}, {"own: mine, edition: second", "own: mine"}} {
+			c.Edit(t, edit[0], edit[1])
+			c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "replace the pods of DaemonSet kube-system/cilium")
+			planIsEmpty(t)
+		}
 	})
 	t.Run("BadSpecsAreRefused", func(t *testing.T) {
 		for network, want := range map[string]string{

@@ -34,20 +34,26 @@ func kubeRouterImage(t *testing.T) []byte {
 	return archive
 }
 
-// TestKubeRouter changes, reboots and upgrades hosts whose CNI clusterctl does not know.
-//
-//suite:make former-bundle package-mmdebstrap
-func TestKubeRouter(t *testing.T) {
+// newKubeRouterCluster returns three hosts that have kube-router's image. The next spec names its DaemonSet.
+func newKubeRouterCluster(t *testing.T, name, network, version string) trialCluster {
 	archive := kubeRouterImage(t)
-	c := trialCluster{version: harness.FormerVersion, network: "cni: none"}.start(t, "router", "10.89.13", 2)
-	c.keepPoweredOn(t)
+	c := trialCluster{version: version, network: "cni: none"}.start(t, name, network, 2)
 	for _, h := range c.hosts {
 		if err := image.Import(t.Context(), c.Host(h.Name), archive); err != nil {
 			t.Fatal(err)
 		}
 	}
-	addon := "manifests: [{name: kube-router, namespace: kube-system, path: " + harness.Manifest(t, "kube-router.yaml") + "}]"
 	c.network += ", daemonSet: kube-system/kube-router, ports: [tcp/179]"
+	return c
+}
+
+// TestKubeRouter changes, reboots and upgrades hosts whose CNI clusterctl does not know.
+//
+//suite:make former-bundle package-mmdebstrap
+func TestKubeRouter(t *testing.T) {
+	c := newKubeRouterCluster(t, "router", "10.89.13", harness.FormerVersion)
+	c.keepPoweredOn(t)
+	addon := "manifests: [{name: kube-router, namespace: kube-system, path: " + harness.Manifest(t, "kube-router.yaml") + "}]"
 	succeeds := func(t *testing.T, command string, args ...string) {
 		c.Write(t, c.spec(c.Name, "", "", addon))
 		if out := c.CLI(t, append([]string{command, c.Spec, "--yes"}, args...)...).Exits(t, 0).Stderr; strings.Contains(out, "not tested") {

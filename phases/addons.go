@@ -2,7 +2,6 @@ package phases
 
 import (
 	"slices"
-	"strings"
 
 	"clusterctl/components/addon"
 	"clusterctl/components/network"
@@ -42,12 +41,16 @@ func addonWaves(c *cluster.Model) ([]engine.Wave, error) {
 			waves[0].Resources = append(waves[0].Resources, a.Objects...)
 			continue
 		}
-		waves = append(waves, engine.Wave{Resources: a.Objects, Entry: func(e *engine.Env) []health.Condition {
+		wave := engine.Wave{Resources: a.Objects, Entry: func(e *engine.Env) []health.Condition {
 			if a.Overtaken || !networkBefore(e.Cluster, i) {
 				return gate.AddonEntry(e, i, nil)
 			}
 			return gate.AddonEntry(e, i, gate.AddonsAvailable(e, i, 0))
-		}})
+		}}
+		if pods := c.AgentRollout(a).Pods; pods != nil {
+			wave.Resources, wave.Gates = append(slices.Clone(a.Objects), *pods), gate.AgentReplaced
+		}
+		waves = append(waves, wave)
 	}
 	if stale := c.StaleDNS(); stale != nil { // The spec's own add-ons may need external names.
 		waves = slices.Insert(waves, 1, engine.Wave{Resources: stale})
@@ -58,12 +61,9 @@ func addonWaves(c *cluster.Model) ([]engine.Wave, error) {
 // networkBefore reports whether pods can be connected before the add-on with this index: by the cluster's network, or one that
 // an add-on before it brings.
 func networkBefore(c *cluster.Model, index int) bool {
-	agent := c.Spec.Spec.Network.Agent()
-	installer := network.ForeignNamed(agent).Installer
+	n := c.Spec.Spec.Network
 	return c.Network().Brought() || slices.ContainsFunc(c.OurAddons()[:index], func(a addon.Addon) bool {
-		return slices.ContainsFunc(a.Objects, func(r resource.Resource) bool {
-			name := r.Key().Name
-			return name == "DaemonSet.apps/"+agent || installer != "" && strings.HasPrefix(name, installer+"/")
-		})
+		return cluster.InstallsOperatedAgent(a, network.ForeignOf(n)) ||
+			slices.ContainsFunc(a.Objects, func(r resource.Resource) bool { return r.Key().Name == "DaemonSet.apps/"+n.Agent() })
 	})
 }

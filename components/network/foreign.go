@@ -17,10 +17,16 @@ type Foreign struct {
 	Kernel     string   // minimum version
 	Backport   string   // part of the release of an older kernel that the vendor supports too; may be empty
 	Ports      []int    // TCP ports that it listens on
+	Shared     []string // keys of its ConfigMap on which all nodes must agree
+	// CopiesToken is set if the agent gives the CNI plugin a service account token that it may keep for many hours.
+	CopiesToken bool
+	// SandboxAnnotation is set if the CNI stores the addresses of pods in the API. It names the sandbox that got a pod's address.
+	SandboxAnnotation string
 
 	VXLANPort int
 	Tunnels   []string // VXLAN devices
 	PeerPorts []int    // TCP ports that other nodes connect to
+	Movable   []int    // those of them that belong to a Deployment, which runs on only some nodes
 	Unmanaged []string // devices that NetworkManager must ignore; may have wildcards
 	Leftovers Leftovers
 }
@@ -31,6 +37,7 @@ func Known() []Foreign {
 	return []Foreign{{
 		Name: "cilium", Namespaces: []string{"kube-system"}, Kernel: "5.10", Backport: ".el8_10",
 		Ports:     []int{4240, 4244, 9234, 9878, 9879, 9963, 9964},
+		Shared:    []string{"routing-mode", "tunnel-protocol", "tunnel-port", "underlay-protocol", "enable-ipsec", "enable-wireguard"},
 		VXLANPort: 8472, Tunnels: []string{"cilium_vxlan"}, PeerPorts: []int{4240, 4244},
 		Unmanaged: []string{"cilium_*", "lxc*"},
 		Leftovers: Leftovers{
@@ -44,7 +51,9 @@ func Known() []Foreign {
 		Name: "calico-node", Namespaces: []string{"calico-system", "kube-system"}, Kernel: "5.10",
 		Installer: "Installation.operator.tigera.io",
 		Ports:     []int{5473, 9099},
-		VXLANPort: 4789, Tunnels: []string{"vxlan.calico", "vxlan-v6.calico"}, PeerPorts: []int{5473},
+		Shared:    []string{"calico_backend"},
+		VXLANPort: 4789, Tunnels: []string{"vxlan.calico", "vxlan-v6.calico"}, PeerPorts: []int{5473}, Movable: []int{5473},
+		CopiesToken: true, SandboxAnnotation: "cni.projectcalico.org/containerID",
 		Unmanaged: []string{"cali*", "tunl*", "vxlan.calico", "vxlan-v6.calico", "wireguard.cali", "wg-v6.cali"},
 		Leftovers: Leftovers{
 			Devices:        []string{"vxlan.calico", "vxlan-v6.calico", "wireguard.cali", "wg-v6.cali"},

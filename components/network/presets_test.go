@@ -40,7 +40,7 @@ func TestPresetValuesFollowTheSpec(t *testing.T) {
 	const dual = `podCIDR: "10.244.0.0/16,fd00:10:244::/56", serviceCIDR: "10.96.0.0/16,fd00:10:96::/112"`
 	for network, want := range map[string]map[string]string{
 		"cni: cilium": {"kubeProxyReplacement": "false", "cni.chainingMode": "portmap", "ipam.mode": "kubernetes", "operator.replicas": "1",
-			"k8sServiceHost": "127.0.0.1", "k8sServicePort": "7443", "routingMode": "tunnel", "tunnelPort": "8472", "ipv6.enabled": "false"},
+			"hubble.tls.auto.method": "cronJob", "k8sServiceHost": "127.0.0.1", "k8sServicePort": "7443", "routingMode": "tunnel", "tunnelPort": "8472", "ipv6.enabled": "false"},
 		"cni: cilium, kubeProxy: none, mtu: 1400, vxlanPort: 8473": {"kubeProxyReplacement": "true", "cni.chainingMode": "null", "MTU": "1450", "tunnelPort": "8473"},
 		"cni: cilium, " + dual: {"ipv4.enabled": "true", "ipv6.enabled": "true", "ipam.operator.clusterPoolIPv6PodCIDRList": `["fd00:10:244::/56"]`},
 		`cni: cilium, chart: {values: {operator: {replicas: 3}, routingMode: native, kubeProxyReplacement: "false"}}`: {

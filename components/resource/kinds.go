@@ -59,6 +59,7 @@ var kinds = map[Kind]traits{
 	KindMember:    {ByEtcd, ""},
 	KindNoMember:  {ByEtcd, ""},
 	KindVoter:     {ByEtcd, "promote"},
+	KindAgentPods: {ByEngine, "replace"},
 	KindNoNode:    {ByEngine, ""},
 	KindNoPods:    {ByEngine, "evict"},
 	KindReboot:    {ByEngine, "reboot"},

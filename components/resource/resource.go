@@ -81,6 +81,8 @@ type Fact struct {
 	Foreign bool
 	// TakenOver is set for a Foreign object that differs, and in which clusterctl already manages fields.
 	TakenOver bool
+	// PodChanges has the fields of a DaemonSet's pod template, or the keys of a ConfigMap, that differ. Spaces separate them.
+	PodChanges string
 	// Hint says how the spec can keep a change that someone else has made to an object.
 	Hint string
 	// Grant is what a live role binding grants, if the binding differs from the desired one.

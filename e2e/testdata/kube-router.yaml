@@ -9,6 +9,11 @@ metadata: {name: kube-router}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: cluster-admin}
 subjects: [{kind: ServiceAccount, name: kube-router, namespace: kube-system}]
 ---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: kube-router}
+data: {FLAGS: --bgp-graceful-restart}
+---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: kube-router}
@@ -30,7 +35,8 @@ spec:
         - -ec
         - |
           [ -s "$KUBE_ROUTER_CNI_CONF_FILE" ] || echo "$CONFIG" >"$KUBE_ROUTER_CNI_CONF_FILE"
-          exec /kube-router --run-service-proxy=false --enable-overlay=false --bgp-graceful-restart
+          exec /kube-router --run-service-proxy=false --enable-overlay=false $FLAGS
+        envFrom: [{configMapRef: {name: kube-router}}]
         env:
         - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         - {name: KUBE_ROUTER_CNI_CONF_FILE, value: /etc/cni/net.d/10-router.conflist}

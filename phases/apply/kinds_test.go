@@ -73,6 +73,7 @@ func kindSamples(t *testing.T) []kindSample {
 		{want: resource.ProxyPod{Host: h}, text: "stop kube-proxy pod of kubeadm"},
 		{want: resource.Scheduling{Host: h, Drained: true}, have: there, text: "drain node cp-1"},
 		{want: resource.DNSPods{Namespace: "a", Deployment: "a"}, text: "restart the pods of cluster DNS"},
+		{want: resource.AgentPods{Namespace: "a", Name: "b"}, text: "replace the pods of DaemonSet a/b"},
 		{want: resource.Leftover{APIVersion: "v1", Kind: "Secret", Name: "a"}, have: there, text: "delete Secret a"},
 		{want: object, text: "create ConfigMap a"},
 		{want: resource.Node{Host: h}, have: there, text: "update labels and taints of node cp-1"},

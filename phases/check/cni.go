@@ -103,3 +103,24 @@ func podRange(ctx context.Context, e *engine.Env) []finding.Finding {
 	}
 	return nil
 }
+
+// networkRollout names the changes of the pod network that do not stop at one node.
+func networkRollout(_ context.Context, in Input) (out []finding.Finding) {
+	c := in.Cluster
+	for _, a := range c.OurAddons() {
+		f := finding.Finding{Check: "cni-rollout", Severity: finding.SeverityWarning, Remedy: "try the change on another cluster first, and apply it when pod traffic may be interrupted"}
+		switch r := c.AgentRollout(a); {
+		case r.Unheld:
+			f.Message = fmt.Sprintf("the change of add-on %s can reach all nodes without a test or a rollback, because the CNI's operator controls DaemonSet %s and clusterctl cannot hold it",
+				a.Title, c.Spec.Spec.Network.Agent())
+		case len(r.Shared) > 0:
+			f.Message = "the pod network changes on all nodes at once, because they must agree on " + strings.Join(r.Shared, ", ")
+		case r.Pods != nil && r.Pods.Together:
+			f.Message = "the pod network changes on all nodes at once, because spec.network.rollout is allNodes"
+		default:
+			continue
+		}
+		out = append(out, f)
+	}
+	return out
+}

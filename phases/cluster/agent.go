@@ -16,6 +16,7 @@ func (c *Model) resolveAgent(seen Snapshot) {
 	}
 	// A restore replaces the CNI's objects, so only its last gates wait for them.
 	installed := c.Restore == nil && seen.Agent != nil && (seen.Agent.NumberReady > 0 || seen.Nodes != nil && slices.ContainsFunc(seen.Nodes.Items, isReady))
+	c.agentHeld, c.agentServes = installed && seen.AgentHeld, installed && seen.Agent.NumberReady > 0
 	for _, h := range c.Inventory.Nodes() {
 		c.update(h.Name, func(s *HostStatus) {
 			s.RunsAgent = installed && (c.IsNode(h.Name) || hasCNIConfig(seen, h))

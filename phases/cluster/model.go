@@ -93,6 +93,8 @@ type Model struct {
 
 	// PlanesRunWorkloads is set if a control plane whose kubelet needs a drain has a pod for which IsWorkload holds.
 	PlanesRunWorkloads bool
+	// agentHeld and agentServes describe the DaemonSet of a CNI other than flannel.
+	agentHeld, agentServes bool
 
 	Rendered []addon.Addon       // Addons with the hooks and objects of their Helm releases; nil without releases
 	Foreign  []string            // add-ons that another tool installed

@@ -46,6 +46,7 @@ type Snapshot struct {
 	Displaced map[string]kube.Displacement // the nodes that would lose pods by getting the spec's labels and taints
 
 	PlanesRunWorkloads bool // see Model
+	AgentHeld          bool // see kube.Held
 }
 
 // Bundles are the binaries for the architectures and versions that were found on the hosts.

@@ -90,10 +90,15 @@ func AskPod(ctx context.Context, h host.Host, p Pod, t Target) error { return as
 func AskClosedPort(ctx context.Context, h host.Host, pod netip.Addr) error {
 	const discardPort = 9
 	err := connect(ctx, h, netip.AddrPortFrom(pod, discardPort))
-	if err != nil && strings.Contains(strings.ToLower(err.Error()), "connection refused") {
+	if Refused(err) {
 		return nil
 	}
 	return about(ctx, fmt.Sprintf("cannot reach %s from %s", pod, h.Name()), err)
+}
+
+// Refused reports whether a connection has reached a closed port. An SSH server gives the reason only as text.
+func Refused(err error) bool {
+	return err != nil && strings.Contains(strings.ToLower(err.Error()), "connection refused")
 }
 
 // datagramScript sends a datagram that is larger than any MTU to a closed port, and succeeds if it is refused.

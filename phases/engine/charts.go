@@ -32,6 +32,9 @@ func (e *Env) applyAPISteps(ctx context.Context, phase string, steps []plan.Step
 		return err
 	}
 	installer := helm.Installer{API: e.Kube, Kubernetes: e.Cluster.Spec.Spec.Kubernetes.Version, Obsolete: e.Cluster.Obsolete, Phase: phase, Events: to}
+	if e.keepsObsolete {
+		installer.Obsolete = nil
+	}
 	end := i + 1
 	switch r := steps[i].Want.(type) {
 	case resource.NoObject:

@@ -37,6 +37,8 @@ type Env struct {
 	PullsTested atomic.Bool
 
 	disrupting sync.Map // see Disrupting
+	// keepsObsolete leaves the objects that a release no longer has to a later phase, because a rollback may need them.
+	keepsObsolete bool
 
 	mu       sync.Mutex
 	left     map[string]error      // hosts that were lost during the run, and why

@@ -74,6 +74,14 @@ type PlannedWave struct {
 	Batches []plan.Batch
 }
 
+// steps returns the steps of one host, or those of the API.
+func (w PlannedWave) steps(host string) (out []plan.Step) {
+	for _, b := range w.Batches {
+		out = append(out, b.Steps[host]...)
+	}
+	return out
+}
+
 // Len is the number of steps.
 func (p Planned) Len() int {
 	n := 0

@@ -30,6 +30,11 @@ func Limits(c *cluster.Model) (plan.Limits, error) {
 // Roll applies disruptions in a sliding window, and starts none after a failure. If they can break a node, the first host
 // of each pool goes alone.
 func (r Rollout) Roll(ctx context.Context, all []Disruption) error {
+	return r.rollWith(ctx, all, r.track(len(all)))
+}
+
+// rollWith is Roll for some of the hosts of a tracker.
+func (r Rollout) rollWith(ctx context.Context, all []Disruption, progress *tracker) error {
 	limits, err := Limits(r.Cluster)
 	if err != nil {
 		return err
@@ -47,7 +52,6 @@ func (r Rollout) Roll(ctx context.Context, all []Disruption) error {
 			return err
 		}
 	}
-	progress := r.track(len(hosts))
 	return roll(ctx, hosts, r.Parallel, away.window(limits), func(h inventory.Host) (err error) {
 		defer func() { away.release(h, err != nil || r.Skipped(h.Name)) }()
 		d := byName[h.Name]

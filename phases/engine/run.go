@@ -62,6 +62,9 @@ func (r Rollout) applyWave(ctx context.Context, w PlannedWave) error {
 			return err
 		}
 	}
+	if steps := w.steps(""); len(steps) > 0 && steps[len(steps)-1].Key.Kind == resource.KindAgentPods {
+		return r.changeNetwork(ctx, w.Wave, steps)
+	}
 	for batches := w.Batches; len(batches) > 0; {
 		n := slices.IndexFunc(batches, func(b plan.Batch) bool { return !b.Rolling && !w.Wave.Reboots })
 		if n < 0 {

@@ -88,6 +88,23 @@ func agentGate(e *engine.Env, h inventory.Host) health.Condition {
 	}
 }
 
+// AgentReplaced holds when the new CNI pod of a node is ready. It gives up on a pod that keeps crashing or lacks its image.
+func AgentReplaced(e *engine.Env, h inventory.Host) []health.Condition {
+	const mostRestarts = 2
+	ready := agentGate(e, h)
+	ready.Explain, ready.GiveUp = nil, func(ctx context.Context) error {
+		agent, _ := readAgent(ctx, e) // The check reports an error of the API.
+		pod := agent.byNode[h.Name]
+		if slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
+			return !c.Ready && c.RestartCount > mostRestarts
+		}) {
+			return fmt.Errorf("pod %s/%s keeps crashing", pod.Namespace, pod.Name)
+		}
+		return lacksImage(pod)
+	}
+	return []health.Condition{ready}
+}
+
 // containersRun checks a pod's status against the container runtime. After a boot, the API reports the previous
 // containers as ready until the kubelet has updated the pod.
 func containersRun(ctx context.Context, e *engine.Env, node string, p corev1.Pod) error {

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/components"
+	"clusterctl/components/network"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/dataplane"
 	"clusterctl/provision/cloud/layout"
@@ -74,7 +76,26 @@ func (t *hostTest) ports(ctx context.Context, excused []string) results {
 			continue
 		}
 		name := fmt.Sprintf("%s cannot reach TCP port %d on %s (%s)", l.from.Name, l.port, l.to.Name, l.purpose)
-		tests[name] = fromHosts(t.Env, []inventory.Host{*l.from}, func(ctx context.Context, h host.Host) error { return dataplane.Connect(ctx, h, l.address()) })
+		tests[name] = fromHosts(t.Env, []inventory.Host{*l.from}, func(ctx context.Context, h host.Host) error { return t.open(ctx, h, l) })
 	}
 	return ask(ctx, excused, tests)
+}
+
+// listensScript succeeds if a socket of the host listens on the TCP port $0, which has four hexadecimal digits.
+const listensScript = `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | grep -q ":$0 0*:0000 0A "`
+
+// open accepts a refused connection to a port that moves with a pod, if that pod does not run on the host.
+func (t *hostTest) open(ctx context.Context, from host.Host, l link) error {
+	err := dataplane.Connect(ctx, from, l.address())
+	if !dataplane.Refused(err) || !slices.Contains(network.ForeignOf(t.Cluster.Spec.Spec.Network).Movable, l.port) {
+		return err
+	}
+	server, failed := t.Hosts.Get(l.to.Name)
+	if failed == nil {
+		_, failed = server.Run(ctx, host.Cmd{Args: []string{"sh", "-c", listensScript, fmt.Sprintf("%04X", l.port)}})
+	}
+	if errors.As(failed, new(*host.ExitError)) {
+		return nil
+	}
+	return err
 }

@@ -1,14 +1,20 @@
 package gate_test
 
 import (
+	"context"
 	"fmt"
+	"maps"
+	"net"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/phases/gate"
 	"clusterctl/phases/phasetest"
+	"clusterctl/provision/host/hosttest"
 )
 
 func TestPortsOfEveryRoleAreTestedInBothDirections(t *testing.T) {
@@ -29,6 +35,23 @@ func TestPortsOfEveryRoleAreTestedInBothDirections(t *testing.T) {
 		}
 		if !slices.Equal(sets.List(got), want) {
 			t.Errorf("%s: got %q, want %q", name, sets.List(got), want)
+		}
+	}
+}
+
+func TestPortOfTyphaMayBeClosedWhereItDoesNotRun(t *testing.T) {
+	for _, listens := range []bool{false, true} {
+		s := phasetest.NewStage(t)
+		c := s.Env.Cluster
+		c.Spec.Spec.Network.CNI, c.Running = "calico", phasetest.Runs(c)
+		for _, f := range s.Fakes {
+			f.HandleDial(func(context.Context, string, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED })
+			f.Handle(map[bool]hosttest.Handler{false: f.Exit(1, ""), true: hosttest.Print("")}[listens], "sh", "-c")
+		}
+		h, _ := c.Inventory.Get("worker-1")
+		failing := strings.Join(slices.Collect(maps.Keys(gate.FailingPorts(t.Context(), s.Env, h))), "\n")
+		if strings.Contains(failing, "port 5473") != listens || !strings.Contains(failing, "port 10250") {
+			t.Errorf("Typha listens: %t; the failing tests are:\n%s", listens, failing)
 		}
 	}
 }

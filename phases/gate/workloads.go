@@ -238,14 +238,21 @@ func available(ctx context.Context, e *engine.Env, read reader, namespace, name 
 // hopeless tells of a pod whose container will never start as it is: nothing pulls its image.
 func hopeless(ctx context.Context, api kubernetes.Interface, read reader, namespace, name string) error {
 	for _, p := range podsOf(ctx, api, read, namespace, name) {
-		for _, c := range append(p.Status.InitContainerStatuses, p.Status.ContainerStatuses...) {
-			switch wait := c.State.Waiting; {
-			case wait == nil:
-			case wait.Reason == "InvalidImageName":
-				return fmt.Errorf("%q is not a valid image name", c.Image)
-			case wait.Reason == "ErrImageNeverPull":
-				return fmt.Errorf("image %q is not on %s, and the pod's imagePullPolicy is Never", c.Image, p.Spec.NodeName)
-			}
+		if err := lacksImage(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func lacksImage(p corev1.Pod) error {
+	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
+		switch wait := c.State.Waiting; {
+		case wait == nil:
+		case wait.Reason == "InvalidImageName":
+			return fmt.Errorf("%q is not a valid image name", c.Image)
+		case wait.Reason == "ErrImageNeverPull":
+			return fmt.Errorf("image %q is not on %s, and the pod's imagePullPolicy is Never", c.Image, p.Spec.NodeName)
 		}
 	}
 	return nil

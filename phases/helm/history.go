@@ -139,3 +139,27 @@ func (h history) closeInterrupted(api *kube.Client, r resource.Release, now time
 	last.SetStatus(status, "Interrupted")
 	return store(api, r.Namespace).Update(last)
 }
+
+// Revision returns the number of a release's newest revision, or 0.
+func Revision(api *kube.Client, r resource.Release) (int, error) {
+	h, err := readHistory(api, r)
+	return h.nextRevision() - 1, err
+}
+
+// DiscardAfter makes an earlier revision the newest one again. The caller has restored its objects.
+func DiscardAfter(api *kube.Client, r resource.Release, revision int) error {
+	h, err := readHistory(api, r)
+	kept := slices.IndexFunc(h, func(r *release.Release) bool { return r.Version == revision })
+	if err != nil || kept <= 0 {
+		return err
+	}
+	stored := store(api, r.Namespace)
+	if previous := h[kept:].installed(); previous != nil {
+		previous.SetStatus(common.StatusDeployed, "Restored after a failed change of the pod network")
+		err = stored.Update(previous)
+	}
+	for i := kept - 1; i >= 0 && err == nil; i-- {
+		_, err = stored.Delete(r.Name, h[i].Version)
+	}
+	return err
+}

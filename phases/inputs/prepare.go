@@ -164,7 +164,9 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		addons = append(policies, addons...) // A policy affects only the pods that are created after it.
 	}
 	if src.OwnAddons != nil {
-		own, err := src.OwnAddons(ctx, src.Spec, addons)
+		s := *src.Spec
+		s.BeforeFormat8 = !id.Format.CreatedSince(release.Format8)
+		own, err := src.OwnAddons(ctx, &s, addons)
 		if value, ok := errors.AsType[*network.ValueError](err); ok {
 			return Prepared{}, remedy.Refuse("%s: %v", src.Spec.Origin(value.Field()), err)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"clusterctl/components/resource/diff"
@@ -17,6 +18,9 @@ import (
 func differences(live, again *unstructured.Unstructured, private bool) string {
 	var out []string
 	walk(essence(live), essence(again), "", func(path string, have, want any) {
+		if path == "metadata.annotations."+appsv1.DeprecatedTemplateGeneration { // The API server counts the templates of a DaemonSet.
+			return
+		}
 		if items := itemDifferences(path, have, want); len(items) > 0 && !IsBuiltIn(live) {
 			out = append(out, items...)
 			return

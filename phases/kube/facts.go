@@ -120,7 +120,9 @@ func (c *Client) manifestFact(ctx context.Context, m resource.Manifest, defined 
 		return new(resource.Unknown(err.Error()))
 	}
 	fact := c.compare(ctx, m, live, defined)
-	fact.Note = replicasNote(m, live)
+	if fact.Note = replicasNote(m, live); Held(live) {
+		fact.Note = m.Title() + ` is held by an unfinished change of the pod network; its pods are not updated until "up" finishes with a spec that names this CNI`
+	}
 	if why := yields(m, live); why != "" && fact.Digest != m.Digest() {
 		fact = &resource.Fact{Exists: true, Digest: m.Digest(), Note: m.Title() + " differs from the copy in a chart's crds/ directory and will be left unchanged, because " + why}
 	}
@@ -163,7 +165,7 @@ func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstruc
 	if reflect.DeepEqual(essence(live), essence(again)) {
 		return &resource.Fact{Exists: true, Digest: m.Digest()}
 	}
-	return &resource.Fact{Exists: true, Detail: differences(live, again, hidesLive(m, live)), Hint: podSettingsHint(m, live, again)}
+	return &resource.Fact{Exists: true, Detail: differences(live, again, hidesLive(m, live)), Hint: podSettingsHint(m, live, again), PodChanges: podChanges(live, again)}
 }
 
 // essence is an object without what the server changes by itself.

@@ -39,6 +39,7 @@ const recordName = "clusterctl-objects"
 func marked(o, live *unstructured.Unstructured) *unstructured.Unstructured {
 	o = o.DeepCopy()
 	dropPlaceholders(o)
+	keepHold(o, live)
 	if live != nil && scaled(live) {
 		unstructured.RemoveNestedField(o.Object, "spec", "replicas")
 	}

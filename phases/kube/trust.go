@@ -74,7 +74,7 @@ func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment
 		if moment.After(late) {
 			late = moment
 		}
-		if down[p.Spec.NodeName] || !readsTrust(*p) || !beganBefore(*p, late.Add(TrustLag)) {
+		if down[p.Spec.NodeName] || !readsTrust(*p) || !BeganBefore(p, late.Add(TrustLag)) {
 			return
 		}
 		if w := workloadOf(*p, sets.Items); stalled[w] != "" {
@@ -193,7 +193,8 @@ func readsTrust(p corev1.Pod) bool {
 	})
 }
 
-func beganBefore(p corev1.Pod, at time.Time) bool {
+// BeganBefore reports whether a running container of a pod started before a time.
+func BeganBefore(p *corev1.Pod, at time.Time) bool {
 	return slices.ContainsFunc(p.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
 		return s.State.Running != nil && s.State.Running.StartedAt.Time.Before(at)
 	})

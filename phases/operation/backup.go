@@ -222,7 +222,10 @@ func unreadSources(text string) []finding.Finding {
 }
 
 // completeRestore records that every etcd member has the data of the backup.
-func (r *lockedRun) completeRestore(_ context.Context, v *View, _ *engine.Env, _ event.Sink) (*Result, error) {
+func (r *lockedRun) completeRestore(ctx context.Context, v *View, e *engine.Env, to event.Sink) (*Result, error) {
+	if err := reconnectPods(ctx, e, to); err != nil {
+		return nil, err
+	}
 	if err := v.Prepared.Restored(r.State); err != nil {
 		return nil, err
 	}

@@ -209,6 +209,8 @@ func (i *Impact) addInterruption(s plan.Step) {
 		}
 	case s.Key.Kind == resource.KindReboot:
 		i.Restarts = add(i.Restarts, "operating system")
+	case s.Key.Kind == resource.KindAgentPods:
+		i.Restarts = append(i.Restarts, Interruption{"pod network", s.Want.(resource.AgentPods).Nodes})
 	case s.Key.Kind == resource.KindBridge:
 		i.Restarts = add(i.Restarts, "pods")
 	case s.Interrupts() && s.Verb == plan.Restart:

@@ -124,7 +124,7 @@ func (o *Operation) rotator(last **Result) *rotation.Rotator {
 				})
 			})
 		},
-		RestartFailed: o.recordStop,
+		RenewAgentTokens: o.renewAgentTokens, RestartFailed: o.recordStop,
 		Up: func(ctx context.Context, change inputs.KeyChange, confirmed bool) (err error) {
 			*last, err = o.Reconcile(ctx, o.rotationRun(change, confirmed))
 			return err

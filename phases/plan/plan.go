@@ -87,6 +87,8 @@ func Diff(want []resource.Resource, have resource.Facts) []Step {
 			verb, why = Update, fact.Drift
 		case r.Key().Kind == resource.KindReboot && !fact.Exists:
 			why = "a changed file of the host settings requires it"
+		case r.Key().Kind == resource.KindAgentPods && !fact.Exists:
+			verb, why = Update, r.(resource.AgentPods).Procedure()
 		case r.Key().Kind == resource.KindDNSPods && !fact.Exists:
 			verb, why = Update, "they use other name servers than their hosts"
 		case fact.Exists && (fact.Digest == r.Digest() || fact.Digest == resource.SeedOver):

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/components"
+	"clusterctl/components/network"
 	"clusterctl/phases/access"
 	"clusterctl/phases/health"
 	"clusterctl/phases/inputs"
@@ -30,6 +31,8 @@ type Rotator struct {
 	BeforeRestart func(context.Context, *access.Clients, event.Sink) error
 	// ReplacePods evicts pods, which are listed by node, one node at a time.
 	ReplacePods func(context.Context, map[string][]types.UID, event.Sink) error
+	// RenewAgentTokens restarts the CNI's agents if they may have copied a token from before a time. It prompts unless confirmed is true.
+	RenewAgentTokens func(ctx context.Context, since time.Time, confirmed bool) error
 	// RestartFailed records why the restart of pods stopped. That step runs between two runs of Up, without the lock.
 	RestartFailed func(context.Context, error)
 	// Inspect connects to the cluster with the stored keys.
@@ -142,6 +145,11 @@ func (o *Rotator) course(ctx context.Context, m pki.Material, r Request) (*cours
 			return nil, err
 		}
 		if err := o.Inspect(ctx, func(e *access.Clients) error { return tokensKept(ctx, e.Kube, stored, o.Spec.Path) }); err != nil {
+			return nil, err
+		}
+	}
+	if c.drop && m == pki.ServiceAccountKeys && network.ForeignOf(o.Spec.Spec.Network).CopiesToken {
+		if err := o.RenewAgentTokens(ctx, stored.TokensSince(), o.confirmed); err != nil {
 			return nil, err
 		}
 	}

@@ -108,7 +108,7 @@ func (s *survey) queryAPI(ctx context.Context, want []resource.Resource) error {
 		others.Go(func() error {
 			d, err := s.Kube.AppsV1().DaemonSets(namespace).Get(brief, name, metav1.GetOptions{})
 			if err == nil {
-				s.snapshot.Agent = &d.Status
+				s.snapshot.Agent, s.snapshot.AgentHeld = &d.Status, kube.Held(d)
 			}
 			return kube.Deleted(err)
 		})

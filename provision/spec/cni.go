@@ -38,6 +38,9 @@ const (
 // IsPreset reports whether clusterctl installs the CNI from its vendor's chart.
 func (n Network) IsPreset() bool { return n.CNI == "cilium" || n.CNI == "calico" }
 
+// RolloutAllNodes is the value of Network.Rollout that replaces all agents at once.
+const RolloutAllNodes = "allNodes"
+
 // Agent returns the DaemonSet that connects pods, as namespace/name. It is empty for flannel and for an unknown CNI.
 func (n Network) Agent() string {
 	switch n.CNI {

@@ -45,6 +45,9 @@ func (v *validator) checkNetwork() {
 	if n.DaemonSet != "" && strings.Count(n.DaemonSet, "/") != 1 {
 		v.add(at("network", "daemonSet"), fmt.Sprintf("must be a namespace and a name, such as kube-system/cilium, got %q", n.DaemonSet), "")
 	}
+	if n.Rollout != "" && n.Agent() == "" {
+		v.add(at("network", "rollout"), "applies only to a CNI with a DaemonSet", "remove this field")
+	}
 	if n.MTU > 0 && n.CNI == "none" {
 		v.add(at("network", "mtu"), "is not valid with cni: none", "configure the MTU in your CNI")
 	}

@@ -27,6 +27,8 @@ type Cluster struct {
 	File string `json:"-"`
 	Path string `json:"-"`
 	Hash string `json:"-"`
+	// BeforeFormat8 is set for a cluster whose preset keeps the defaults of the release that created it.
+	BeforeFormat8 bool `json:"-"`
 	// TrustedFile is set by LoadUntrusted.
 	TrustedFile string `json:"-"`
 	// Origins has FILE:LINE by field path if the spec has bases.
@@ -295,6 +297,8 @@ type Network struct {
 	Ports []string `json:"ports,omitempty"`
 	// With cni: none, your CNI's DaemonSet as namespace/name, such as kube-system/cilium. If set, up waits until the DaemonSet and the nodes are ready. You can install the CNI through spec.addons.
 	DaemonSet string `json:"daemonSet,omitempty" jsonschema:"pattern=^[a-z0-9-]+/[a-z0-9.-]+$"`
+	// How a change of the CNI's DaemonSet reaches the nodes. Set allNodes for a change that works only when all nodes have it, such as another tunnel mode. Default nodeByNode. Not valid with flannel.
+	Rollout string `json:"rollout,omitempty" jsonschema:"enum=nodeByNode,enum=allNodes"`
 	// Whether clusterctl enforces NetworkPolicies with flannel. Set ignore if you run another policy controller. Default: enforce with kubeProxy: nftables, otherwise ignore.
 	NetworkPolicies string `json:"networkPolicies,omitempty" jsonschema:"enum=enforce,enum=ignore"`
 	// Mode of kube-proxy. Set none to run without it. Default nftables.

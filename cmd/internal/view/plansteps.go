@@ -13,6 +13,7 @@ import (
 
 // kindNouns is the noun before a step's title, if it differs from the kind. It is empty if the title needs none.
 var kindNouns = map[string]string{
+	"agents":        "",
 	"aside":         "",
 	"base tree":     "root file system",
 	"bridge":        "",

@@ -12,7 +12,7 @@ withoutEffect:
   fields: ['(ssh|hosts|aws|gcp|vsphere)\.(port|keyPath|knownHostsPath|insecureHostKey|sudoPassword|useSSHConfig)', '(ssh|hosts)\.(user|bastion)', '(aws|vsphere)\.user', proxyCommand]
 - reason: They say how a run proceeds, or what it may do.
   fields: ['upgradePolicy\.(maxUnavailable|drainTimeout|stuckBudget|workloadTimeout|checks|hooks|testImagePulls|emulate)', 'waitForPods\.timeout', 'workers\.maxUnavailable', 'autoscaling\.maxAwake',
-    allowRemove, ignorePreflight, skipChecks, 'state\.unencrypted', peers, after, 'charts\.timeout', keyPropagationDelay, 'network\.daemonSet', 'manifests\.name', 'files\.validate', 'staticPods\.secret']
+    allowRemove, ignorePreflight, skipChecks, 'state\.unencrypted', peers, after, 'charts\.timeout', keyPropagationDelay, 'network\.(daemonSet|rollout)', 'manifests\.name', 'files\.validate', 'staticPods\.secret']
 - reason: They say where a run finds the state, the bundle or a chart. The content decides the plan.
   fields: ['state\.s3', backend, backendCAPath, 'spec\.bundle', 'charts?\.(caPath|credentials)']
 - reason: Only the creation of a cluster and a rotation read a CA's key.
@@ -213,6 +213,7 @@ samples:
   - network: {mtu: 1300 => 1400, vxlanPort: 4790 => 4791, kubeProxy: iptables => ipvs, exposeKubeProxyMetrics: *flag}
   - network: {cni: none => calico, ports: [udp/4790 => udp/4791]}
   - network: {cni: none, daemonSet: a/a => a/b}
+  - network: {cni: none, daemonSet: a/a, rollout: allNodes => nodeByNode}
   - network: {podCIDR: '10.244.0.0/16,fd00:1::/56', serviceCIDR: '10.96.0.0/16,fd00:2::/112', nodeMaskIPv6: 65 => 66}
     controlPlane: {hosts: [{privateAddress: '192.0.2.11,2001:db8::11'}]}
     workers: [{hosts: [{privateAddress: '192.0.2.21,2001:db8::21'}]}]
