@@ -55,7 +55,12 @@ func (c vipCluster) faults() []fault {
 		isolated,
 		networkFault("peer port cut one way", load.Drop("tcp dport 2380")),
 		frozen("etcd"),
-		stalledDisk(),
+		{"etcd stalls 3.5 s of 4.5 s", shell("systemd-run --quiet --unit=stall sh -c 'while systemctl kill --signal STOP etcd; do sleep 3.5; systemctl kill --signal CONT etcd; sleep 1; done'"),
+			shell("systemctl stop stall && systemctl kill --signal CONT etcd")},
+		c.slowMembers(),
+		{"etcd balancer crashes", shell("systemctl show --value -p MainPID kube-apiserver >/run/apiserver.pid && systemctl kill --signal KILL clusterctl-etcd-balancer"),
+			shell("systemctl show --value -p MainPID kube-apiserver | cmp - /run/apiserver.pid")},
+		delayedSync("disk stalled", "600s"),
 		// The hosts share a file system, so a file size limit makes etcd's writes fail.
 		{"disk full", shell("mkdir -p " + limit + ` && printf '[Service]\nLimitFSIZE=1\n' >` + limit + "/full.conf && systemctl daemon-reload && runuser -u etcd -- prlimit --fsize=1 --pid $(systemctl show --value -p MainPID etcd)"),
 			shell("rm -r " + limit + " && systemctl daemon-reload && systemctl restart etcd")},
@@ -72,15 +77,36 @@ func (c vipCluster) faults() []fault {
 	}
 }
 
-// stalledDisk makes every fsync of a host's etcd hang.
-func stalledDisk() fault {
+// slowEverywhere names the fault that makes writes exceed the clients' timeout on every route.
+const slowEverywhere = "etcd slow on all hosts"
+
+// slowMembers slows the disks of all members. Its end fails if a balancer has cut a connection.
+func (c vipCluster) slowMembers() fault {
+	disks := map[string]fault{}
+	const cuts = "journalctl --quiet --unit=clusterctl-etcd-balancer | grep -c 'Cut the connections'"
+	return fault{slowEverywhere, func(ctx context.Context, _ inventory.Host) (err error) {
+		for _, h := range c.planes {
+			disks[h.Name] = delayedSync("", "600ms")
+			err = errors.Join(err, shell(cuts+" >/run/cuts; true")(ctx, h), disks[h.Name].begin(ctx, h))
+		}
+		return err
+	}, func(ctx context.Context, _ inventory.Host) (err error) {
+		for _, h := range c.planes {
+			err = errors.Join(err, shell(cuts+" | cmp - /run/cuts")(ctx, h), disks[h.Name].end(ctx, h))
+		}
+		return err
+	}}
+}
+
+// delayedSync delays every fsync of a host's etcd.
+func delayedSync(name, delay string) fault {
 	var tracer *exec.Cmd
-	return fault{"disk stalled", func(ctx context.Context, h inventory.Host) error {
+	return fault{name, func(ctx context.Context, h inventory.Host) error {
 		pid, err := exec.CommandContext(ctx, "sh", "-c", `ip netns pids "$(basename /run/netns/cc-*-"$0")" | grep -Fx "$(pgrep -x etcd)"`, h.Name).Output()
 		if err != nil {
 			return fmt.Errorf("cannot find etcd on %s: %w", h.Name, err)
 		}
-		tracer = exec.CommandContext(ctx, "strace", "-f", "-p", strings.TrimSpace(string(pid)), "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=600s")
+		tracer = exec.CommandContext(ctx, "strace", "-f", "-p", strings.TrimSpace(string(pid)), "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter="+delay)
 		return tracer.Start()
 	}, func(context.Context, inventory.Host) error {
 		_ = tracer.Process.Kill()
@@ -220,7 +246,11 @@ func measureFault(ctx context.Context, f fault, bad inventory.Host, kubeconfig s
 		out.measured += fmt.Sprintf("%s %d/%d, ", routes[i].name, seen.Failed+seen.Unwatched, seen.Writes)
 		lost, missed = lost+seen.Lost, missed || seen.Lost > 0 || 100*(seen.Failed+seen.Unwatched) > seen.Writes
 	}
-	return row{f.name, fmt.Sprintf("%slost %d, silent nodes %s", out.measured, lost, silent), "<= 1 % failed", map[bool]string{true: "MISSED", false: "ok"}[missed]}, nil
+	target := "<= 1 % failed"
+	if f.name == slowEverywhere {
+		target, missed = "no cut, none lost", lost > 0
+	}
+	return row{f.name, fmt.Sprintf("%slost %d, silent nodes %s", out.measured, lost, silent), target, map[bool]string{true: "MISSED", false: "ok"}[missed]}, nil
 }
 
 // silentNodes counts the healthy nodes that have not renewed their Lease since a time, and would become NotReady.
