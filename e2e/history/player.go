@@ -31,6 +31,7 @@ type Player struct {
 	last          Result
 	rotating      []string // the flags of the last rotation
 	paused        bool
+	unsettled     bool        // see keepSettled
 	leaked        *tls.Config // a credential from before a revocation
 	ledger
 }
@@ -59,7 +60,7 @@ func (p *Player) Play(actions []string) {
 				p.during = &Interruption{after, func() { p.act(event) }}
 			}
 		}
-		p.act(whole)
+		p.actLively(whole)
 		p.Trace = append(p.Trace, fmt.Sprintf("%s=%d", action, p.last.Code))
 		p.Pass(5 * time.Second)
 		p.checkWrites()

@@ -4,17 +4,12 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/netip"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"clusterctl/components"
-	"clusterctl/phases/dataplane"
+	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/kube"
-	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"
@@ -24,43 +19,25 @@ import (
 // server. They could pass no health check, and the operator may have isolated them because of the leak. The caller must
 // call undo.
 func (o *Operation) withoutIsolatedWorkers(ctx context.Context) (undo func()) {
-	var isolated []string
+	var isolated []inventory.Host
 	_ = o.withCluster(ctx, func(e *engine.Env) error { // The run reports any error.
-		ctx, cancel := timescale.WithTimeout(ctx, strangersTimeout)
+		brief, cancel := timescale.WithTimeout(ctx, strangersTimeout)
 		defer cancel()
-		nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+		nodes, err := e.Kube.CoreV1().Nodes().List(brief, metav1.ListOptions{})
 		if err != nil {
 			return err
 		}
-		found := make([]string, len(nodes.Items))
-		err = fanout.Each(ctx, o.Parallel, nodes.Items, func(i int, n corev1.Node) error {
-			if h, _ := e.Cluster.Inventory.Get(n.Name); h.Role == inventory.Worker && kube.Silent(n) && reachesNoAPIServer(ctx, e, n.Name) {
-				found[i] = n.Name
-			}
-			return nil
-		})
-		isolated = found
-		return err
+		isolated = check.Isolated(ctx, e, nodes.Items)
+		return nil
 	})
 	login := o.Login
 	o.Login = func(h inventory.Host) host.Host {
-		if slices.Contains(isolated, h.Name) {
+		if h.Role == inventory.Worker && slices.ContainsFunc(isolated, func(other inventory.Host) bool { return other.Name == h.Name }) {
 			return isolatedHost{h}
 		}
 		return login(h)
 	}
 	return func() { o.Login = login }
-}
-
-// reachesNoAPIServer is false for a host without a login, whose own error says more.
-func reachesNoAPIServer(ctx context.Context, e *engine.Env, name string) bool {
-	h, err := e.Hosts.Get(name)
-	if err == nil {
-		_, err = h.Run(ctx, host.Cmd{Args: []string{"true"}})
-	}
-	return err == nil && !slices.ContainsFunc(e.Cluster.Inventory.ControlPlanes(), func(plane inventory.Host) bool {
-		return dataplane.Connect(ctx, h, netip.AddrPortFrom(plane.Address, components.APIServerPort)) == nil
-	})
 }
 
 // isolatedHost fails like a host that is down.

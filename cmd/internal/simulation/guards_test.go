@@ -135,3 +135,17 @@ func TestGuardRollsBackAPendingTrialFirst(t *testing.T) {
 		}
 	})
 }
+
+func TestIsolatedHostStopsARolloutBeforeItsFirstChange(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1 w-2")
+		s.Inflict(history.Partition, "w-1")
+		s.Pass(time.Minute)
+		changes := s.record(`write|start|remove`)
+		s.edit("kubernetes: {", "kubernetes: {kubeletConfig: {maxPods: 99}, ")
+		s.exits(1, "up --yes", "w-1", "reaches no API server on another host", "repair the host's network, or remove the host from the spec")
+		if len(*changes) > 0 {
+			t.Errorf("the refused run has made changes: %q", *changes)
+		}
+	})
+}

@@ -57,6 +57,10 @@ func TestHistories(t *testing.T) {
 	if badFirst != nil || badLast != nil || first > last {
 		t.Fatal("SEEDS must be a number or FIRST-LAST, such as 1-100")
 	}
+	playSeeds(t, first, last)
+}
+
+func playSeeds(t *testing.T, first, last uint64) {
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -1,0 +1,52 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// noticeTime is how long Kubernetes takes to report the node of a faulty host.
+const noticeTime = time.Minute
+
+// keepSettled are the actions after which nothing is unfinished, outdated or lost, if they succeed without an interruption.
+var keepSettled = []string{"found", "up", "grow", "add", "configure", "shrink", "remove", "job", "revoke", "reboot", "replace", "hourly-backup",
+	string(PowerOff), string(LoseLogin), string(Partition), "heal"}
+
+// toleratedFault returns the one faulty host of an otherwise settled cluster that has a quorum without it, or "".
+func (p *Player) toleratedFault() string {
+	for name := range p.faults {
+		if !p.unsettled && len(p.faults) == 1 && (slices.Contains(p.spec.workers, name) || len(p.spec.planes) == len(Planes) && slices.Contains(Planes, name)) {
+			return name
+		}
+	}
+	return ""
+}
+
+// actLively plays an action. Under a tolerated fault, a command must succeed, skip the bad host, or name it and change nothing.
+func (p *Player) actLively(action string) {
+	name, arg, _ := strings.Cut(action, ":")
+	bad, interrupted, changed := p.toleratedFault(), p.during != nil, false
+	judged := bad != "" && !interrupted && p.commands(arg)[name] != nil
+	if judged {
+		p.Pass(noticeTime)
+		p.during = &Interruption{After: 1, Do: func() { changed = true }}
+	}
+	p.act(action)
+	p.unsettled = p.unsettled || interrupted || p.last.Code != 0 || !slices.Contains(keepSettled, name)
+	if !judged || p.last.Code == 0 {
+		return
+	}
+	const skipped, refused = 4, 3
+	detail := fmt.Sprintf("%s of %s, %s, exit code %d", p.faults[bad], bad, action, p.last.Code)
+	_, verdict, _ := strings.Cut("\n"+p.last.Stderr, "\nerror")
+	switch {
+	case action == "job:backup" || name == "revoke" && slices.Contains(Workers, bad):
+		p.broken("backups and revocations succeed under a tolerated fault", detail)
+	case changed && p.last.Code != skipped:
+		p.broken("a command that fails under a tolerated fault changes nothing", detail)
+	case p.last.Code != refused && action != "remove:"+volumeHost && !strings.Contains(verdict, bad):
+		p.broken("a command that fails under a tolerated fault names the host", detail)
+	}
+}
