@@ -18,6 +18,7 @@ import (
 	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
+	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
@@ -72,7 +73,24 @@ func (n *networkChange) prepare(ctx context.Context, steps []plan.Step) (err err
 	return n.record.save(ctx, n.Kube, n.set)
 }
 
-// roll applies the objects after the baseline of the first node, because some of them take effect without a new pod.
+// baselines tests the nodes before any of them changes. A later baseline would excuse what an earlier node's change has broken.
+func (n *networkChange) baselines(ctx context.Context, nodes []string) error {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return n.record.Baselines[name].Tested })
+	results := make([]state.HostReboot, len(nodes))
+	err := fanout.Each(ctx, n.Parallel, nodes, func(i int, name string) error {
+		p := procedure{n.Rollout, n.disruption([]string{name})}
+		p.Save = nil
+		err := p.baseline(ctx)
+		results[i] = p.Progress
+		return err
+	})
+	for i, name := range nodes {
+		n.record.Baselines[name] = results[i]
+	}
+	return err
+}
+
+// roll applies the objects as a part of the first node's change, so that its test also covers those that need no new pod.
 func (n *networkChange) roll(ctx context.Context, steps []plan.Step) error {
 	apply := func(ctx context.Context) error {
 		return n.applySteps(ctx, "", steps, func(string, error) bool { return false })
@@ -85,6 +103,13 @@ func (n *networkChange) roll(ctx context.Context, steps []plan.Step) error {
 		return apply(ctx)
 	}
 	first := nodes[:1]
+	tested := nodes
+	if n.pods.Together {
+		tested = first
+	}
+	if err := n.baselines(ctx, tested); err != nil {
+		return err
+	}
 	if n.pods.Together {
 		first = nodes
 		for _, name := range nodes {
@@ -130,7 +155,7 @@ func (n *networkChange) remaining(ctx context.Context) ([]string, error) {
 // disruption replaces the agents of some nodes, and tests the first one.
 func (n *networkChange) disruption(nodes []string) Disruption {
 	d := n.replacement(nodes)
-	if d.Progress = n.record.Nodes[d.Host.Name]; n.tests() {
+	if d.Progress = n.record.Baselines[d.Host.Name]; n.tests() {
 		d.Test, d.Titles[Verify] = WholeHost, "test pod traffic"
 	}
 	d.Save = func(progress state.HostReboot) error {

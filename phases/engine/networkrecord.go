@@ -34,10 +34,12 @@ type networkRecord struct {
 	Objects  []*unstructured.Unstructured `json:"objects"`            // as they were before the change
 	Revision int                          `json:"revision,omitempty"` // of the Helm release before the change
 	Nodes    map[string]state.HostReboot  `json:"nodes"`              // those that the change has reached
+	// Baselines has the tests of the nodes from before the change.
+	Baselines map[string]state.HostReboot `json:"baselines"`
 }
 
 func readNetworkRecord(ctx context.Context, api *kube.Client, set *appsv1.DaemonSet) (networkRecord, error) {
-	out := networkRecord{Nodes: map[string]state.HostReboot{}}
+	out := networkRecord{Nodes: map[string]state.HostReboot{}, Baselines: map[string]state.HostReboot{}}
 	secret, err := api.CoreV1().Secrets(set.Namespace).Get(ctx, networkRecordName, metav1.GetOptions{})
 	if err != nil {
 		return out, kube.Deleted(err)

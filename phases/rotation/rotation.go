@@ -101,6 +101,7 @@ func (o *Rotator) Advance(ctx context.Context, r Request) error {
 			return err
 		}
 		if m == pki.Material(pki.ClusterCA) && r.RestartPods && !o.confirmed {
+			c.turn.Notes = append(c.turn.Notes, "in addition to this plan, the command restarts each workload whose pods started before the new CA, including the add-ons")
 			c.turn.Notes = append(c.turn.Notes, o.evictionNotes(ctx)...)
 		}
 		open = append(open, c)
