@@ -43,8 +43,8 @@ func TestRemediesNameWhatThereIs(t *testing.T) {
 			}
 		}
 		for _, n := range name.FindAllStringSubmatch(text, -1) {
-			if !bytes.Contains(schema, []byte(`"`+n[1]+`": {`)) && !slices.Contains(foreign, n[1]) {
-				t.Errorf("the spec has no field %s: %s", n[1], text)
+			if !bytes.Contains(schema, []byte(`"`+n[1]+`"`)) && !slices.Contains(foreign, n[1]) {
+				t.Errorf("the spec has no field or value %s: %s", n[1], text)
 			}
 		}
 		for _, m := range check.FindAllStringSubmatch(text, -1) {

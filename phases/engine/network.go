@@ -113,7 +113,7 @@ func (n *networkChange) roll(ctx context.Context, steps []plan.Step) error {
 	if n.pods.Together {
 		first = nodes
 		for _, name := range nodes {
-			n.record.Nodes[name] = n.record.Nodes[name] // The first node's progress stores that the change reaches all of them.
+			n.record.Nodes[name] = n.record.Baselines[name] // The first node's progress stores that the change reaches all of them.
 		}
 	}
 	canary := n.disruption(first)
