@@ -100,6 +100,7 @@ func (db *database) deploy(d *appsv1.Deployment) {
 	for range want - s.UpdatedReplicas {
 		p := &corev1.Pod{ObjectMeta: named(d.Namespace, fmt.Sprint(set.Name, "-", db.revision)), Spec: set.Spec.Template.Spec, Status: corev1.PodStatus{Phase: corev1.PodPending}}
 		p.Labels, p.OwnerReferences = set.Spec.Template.Labels, []metav1.OwnerReference{*metav1.NewControllerRef(set, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))}
+		p.Annotations = set.Spec.Template.Annotations
 		db.put("pods", p)
 	}
 	if i := slices.IndexFunc(pods, func(p *corev1.Pod) bool {

@@ -97,6 +97,8 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 grow@35 upgrade",
 		"found:3 partition:cp-1 job:repair=0 reboot:w-1=0",
 		"found:3 partition:w-1 months revoke:kubeconfig=0 heal up=0",
+		"found:1 revoke:kubeconfig@8",
+		"found:3 revoke:kubeconfig@6:power-off:cp-1",
 		"found:compact upgrade@60 upgrade=0",
 		"found:3 power-off:cp-3 shrink:cp-1=0 lose-disk:cp-1",
 		"found:1 grow@1 lose-state=0",
