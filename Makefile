@@ -258,7 +258,7 @@ endif
 
 .PHONY: bench
 bench: test-deps base-bundle former-bundle $(if $(ONLY),$(if $(findstring autoscaling,$(ONLY))$(findstring postgres,$(ONLY)),bundle) $(if $(findstring cloud,$(ONLY)),pulumi),bundle pulumi) ## Run the benchmarks; ONLY=NAME,NAME selects some
-	@$(call INSTALL,mmdebstrap strace)
+	@$(call INSTALL,haproxy mmdebstrap strace)
 	go run ./e2e/bench -only '$(ONLY)'
 
 .PHONY: conformance

@@ -12,7 +12,7 @@ import (
 )
 
 // Suffixes of the quantities that accompany a duration.
-const cpuTime, failed, requests = ": CPU time", ": failed", ": requests"
+const cpuTime, failed, retried, requests = ": CPU time", ": failed", ": retried", ": requests"
 
 // machineCPU returns the CPU seconds of all processes since the boot, which include those of local hosts.
 func machineCPU() (float64, error) {
@@ -35,6 +35,7 @@ func (s samples) cost(ctx context.Context, quantity string, api kubernetes.Inter
 		defer func() {
 			seen := client.End()
 			s.add(quantity+failed, float64(seen.Failures))
+			s.add(quantity+retried, float64(seen.Retried))
 			s.add(quantity+requests, float64(seen.Requests))
 			fmt.Fprintln(os.Stderr, "   ", seen)
 		}()

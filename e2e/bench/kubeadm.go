@@ -8,31 +8,30 @@ import (
 	"os"
 	"path/filepath"
 
-	"k8s.io/client-go/kubernetes"
-
 	"clusterctl/e2e/kubeadm"
 	"clusterctl/phases/state"
+	"clusterctl/provision/host"
+	"clusterctl/provision/host/sshhost"
 )
 
-const creation, minorUpgrade, renewal = "creation", "minor upgrade", "certificate renewal"
+const creation, minorUpgrade = "creation", "minor upgrade"
 
 // measureKubeadm alternates between clusterctl and kubeadm on three control planes and two workers.
-func measureKubeadm(ctx context.Context, b *bench) (out []row, err error) {
+func measureKubeadm(ctx context.Context, b *bench) ([]row, error) {
 	c := comparison{samples{}, samples{}, "kubeadm"}
 	for range b.runs {
 		if err := inOrder(func() error { return b.ownLife(ctx, c.current) }, func() error { return b.kubeadmLife(ctx, c.baseline) }); err != nil {
 			return nil, err
 		}
 	}
-	for _, work := range []string{creation, minorUpgrade, renewal} {
-		if out = append(out, c.relative(work, work, 0.5), c.absolute(work+cpuTime, work+cpuTime, "s", 0)); work == creation {
-			continue
-		}
-		r := samples{"failed": c.current[work+failed], "requests": c.current[work+requests]}.failedRequests()
-		r.measured += fmt.Sprintf(" (kubeadm: %.0f of %.0f)", c.baseline.sum(work+failed), c.baseline.sum(work+requests))
-		out = append(out, r)
-	}
-	return out, nil
+	total := c.current.sum(minorUpgrade + requests)
+	failures := samples{"failed": c.current[minorUpgrade+failed], "requests": {total}}.failedRequests()
+	failures.measured += fmt.Sprintf(" (kubeadm: %.0f of %.0f)", c.baseline.sum(minorUpgrade+failed), c.baseline.sum(minorUpgrade+requests))
+	retries := fmt.Sprintf("%.0f (kubeadm: %.0f)", c.current.sum(minorUpgrade+retried), c.baseline.sum(minorUpgrade+retried))
+	return []row{
+		c.relative(creation, creation, 0.5), c.relative(minorUpgrade, minorUpgrade, 0.25),
+		failures, {figure: "reads and writes that succeeded in a retry, all runs", measured: retries, target: "-"},
+	}, nil
 }
 
 func (b *bench) ownLife(ctx context.Context, into samples) error {
@@ -40,18 +39,32 @@ func (b *bench) ownLife(ctx context.Context, into samples) error {
 		phase := func(name string) func() error {
 			return func() error { return b.command("up", path, "--phase", name)(ctx) }
 		}
-		serving := func(quantity string, args ...string) error {
-			return withClient(state.Open(path, "bench-peer"), func(api kubernetes.Interface) error { return into.cost(ctx, quantity, api, b.command(args...)) })
-		}
-		return inOrder(
+		err := inOrder(
 			func() error { return addText(path, "  addons: {metrics: none}\n") }, // kubeadm installs no metrics-server.
 			phase("os"), phase("bundle"),
 			func() error { return into.cost(ctx, creation, nil, b.command("up", path)) },
-			func() error { return edit(path, formerVersion, kubernetesVersion) },
-			func() error { return b.command("upgrade", path, "--pause-after", "bundle")(ctx) },
-			func() error { return serving(minorUpgrade, "upgrade", path) },
-			func() error { return serving(renewal, "certs", "rotate", path) },
 		)
+		if err != nil {
+			return err
+		}
+		dir := state.Open(path, "bench-peer")
+		inv, _, err := dir.Inventory()
+		if err != nil {
+			return err
+		}
+		pool := host.NewPool(inv, sshhost.NewFleet(sshhost.Options{}).Open)
+		defer func() { _ = pool.Close() }()
+		return b.upgradeWithWorkloads(ctx, into, peer{
+			inventory: inv, hosts: pool, kubeconfig: filepath.Join(dir.Path(), "admin.kubeconfig"),
+			stage: func(ctx context.Context) error {
+				return errors.Join(edit(path, formerVersion, kubernetesVersion), b.command("upgrade", path, "--pause-after", "bundle")(ctx))
+			},
+			upgrade: b.command("upgrade", path),
+			kubectl: func(ctx context.Context, args ...string) error {
+				_, err := b.clusterctl(ctx, append([]string{"kubectl", path, "--"}, args...)...)
+				return err
+			},
+		})
 	})
 }
 
@@ -65,13 +78,19 @@ func (b *bench) kubeadmLife(ctx context.Context, into samples) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, k.Destroy(context.WithoutCancel(ctx))) }()
-	var api kubernetes.Interface
-	return inOrder(
-		func() error { return k.Prepare(ctx) },
-		func() error { return into.cost(ctx, creation, nil, k.Bootstrap) },
-		func() error { return k.Stage(ctx, kubernetesVersion) },
-		func() (err error) { api, err = k.Client(); return err },
-		func() error { return into.cost(ctx, minorUpgrade, api, k.Upgrade) },
-		func() error { return into.cost(ctx, renewal, api, k.RenewCertificates) },
-	)
+	if err := k.Prepare(ctx); err != nil {
+		return err
+	}
+	if err := into.cost(ctx, creation, nil, k.Bootstrap); err != nil {
+		return err
+	}
+	return b.upgradeWithWorkloads(ctx, into, peer{
+		inventory: k.Inventory, hosts: k.Hosts, kubeconfig: k.Kubeconfig,
+		stage:   func(ctx context.Context) error { return k.Stage(ctx, kubernetesVersion) },
+		upgrade: k.Upgrade,
+		kubectl: func(ctx context.Context, args ...string) error {
+			_, err := k.Kubectl(ctx, args...)
+			return err
+		},
+	})
 }

@@ -2,11 +2,14 @@ package kubeadm
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/components/bundle"
 	"clusterctl/provision/fanout"
@@ -49,6 +52,9 @@ func (c *Cluster) Stage(ctx context.Context, version string) error {
 	return c.Apply(ctx, []byte(strings.NewReplacer(before.EtcdTag, after.EtcdTag, before.CoreDNSTag, after.CoreDNSTag).Replace(config)))
 }
 
+// stopAPIServer is the upgrade guide's way to keep requests from stalling while etcd restarts.
+const stopAPIServer = "pkill -TERM -x kube-apiserver; sleep 20"
+
 // Upgrade moves the nodes to the staged version one by one, as
 // https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-upgrade/ describes.
 func (c *Cluster) Upgrade(ctx context.Context) error {
@@ -61,7 +67,7 @@ func (c *Cluster) Upgrade(ctx context.Context) error {
 		}
 		upgrade := c.shellStep("run kubeadm upgrade", h, "ln -sf "+stageDir+"kubeadm /usr/bin; kubeadm upgrade "+verb+preflightFlags+newerCoreDNS+" >>/root/kubeadm.log")
 		if h.Role == inventory.ControlPlane {
-			planes = append(planes, upgrade)
+			planes = append(planes, c.shellStep("stop the API server", h, stopAPIServer), upgrade)
 		} else {
 			nodes = append(nodes, repeated(upgrade)) // An API server may still be restarting.
 		}
@@ -76,20 +82,6 @@ func (c *Cluster) Upgrade(ctx context.Context) error {
 	return c.run(ctx, append(slices.Concat(planes, nodes), step{"wait for the cluster", c.AwaitReady}))
 }
 
-// RenewCertificates follows https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-certs/ on each control plane.
-// That page waits 20 seconds for the static pods to stop, and 20 for them to start. This continues as soon as they have.
-func (c *Cluster) RenewCertificates(ctx context.Context) error {
-	var steps []step
-	for _, h := range c.Inventory.ControlPlanes() {
-		steps = append(steps,
-			c.shellStep("renew the certificates", h, "kubeadm certs renew all; mkdir -p /root/stopped; mv /etc/kubernetes/manifests/*.yaml /root/stopped"),
-			repeated(c.shellStep("the static pods have stopped", h, "! pgrep '^(etcd|kube-(api|con|sch))'")),
-			c.shellStep("start the static pods", h, "mv /root/stopped/*.yaml /etc/kubernetes/manifests"),
-			c.controlPlaneReady(h))
-	}
-	return c.run(ctx, steps)
-}
-
 func (c *Cluster) shellStep(name string, h inventory.Host, script string) step {
 	return step{name + " on " + h.Name, func(ctx context.Context) error {
 		_, err := c.Shell(ctx, h.Name, script)
@@ -97,9 +89,24 @@ func (c *Cluster) shellStep(name string, h inventory.Host, script string) step {
 	}}
 }
 
+// controlPlaneReady reads the static pods from the kubelet. A new kubelet may restart them, and their mirror pods and
+// health endpoints describe the old ones until then.
 func (c *Cluster) controlPlaneReady(h inventory.Host) step {
-	return repeated(c.shellStep("the control plane is ready", h,
-		"for at in 6443/readyz 10257/healthz 10259/healthz; do curl --fail --insecure --silent https://127.0.0.1:$at; done"))
+	return repeated(step{"the control plane is ready on " + h.Name, func(ctx context.Context) error {
+		text, err := c.Kubectl(ctx, "get", "--raw", "/api/v1/nodes/"+h.Name+"/proxy/pods")
+		if err != nil {
+			return err
+		}
+		var pods corev1.PodList
+		if err := json.Unmarshal([]byte(text), &pods); err != nil {
+			return err
+		}
+		ready := slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return p.Labels["tier"] != "control-plane" || podUnready(p) })
+		if len(ready) < c.staticPods() {
+			return fmt.Errorf("%d of %d static pods are ready", len(ready), c.staticPods())
+		}
+		return nil
+	}})
 }
 
 // kubectlStep is repeated, because the API can be unavailable during an upgrade.

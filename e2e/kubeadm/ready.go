@@ -47,16 +47,20 @@ func (c *Cluster) nodesReady(ctx context.Context, api kubernetes.Interface) erro
 	return nil
 }
 
-func (c *Cluster) podsReady(ctx context.Context, api kubernetes.Interface) error {
-	staticPods := 4
+// staticPods returns the number of kubeadm's static pods on each control-plane node.
+func (c *Cluster) staticPods() int {
 	if c.options.ExternalEtcd {
-		staticPods = 3
+		return 3
 	}
+	return 4
+}
+
+func (c *Cluster) podsReady(ctx context.Context, api kubernetes.Interface) error {
 	for _, group := range []struct {
 		namespace, selector string
 		want                int
 	}{
-		{"kube-system", "tier=control-plane", staticPods * c.options.ControlPlanes},
+		{"kube-system", "tier=control-plane", c.staticPods() * c.options.ControlPlanes},
 		{"kube-system", "k8s-app=kube-proxy", len(c.Nodes())},
 		{"kube-flannel", "app=flannel", len(c.Nodes())},
 		{"kube-system", "k8s-app=kube-dns", 2},
