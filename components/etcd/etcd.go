@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"clusterctl/components"
+	"clusterctl/components/release"
 	res "clusterctl/components/resource"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
@@ -142,6 +143,10 @@ func Args(n components.Node) ([]string, error) {
 	}
 	if n.Spec.Spec.ControlPlane.ExposeMetrics {
 		own["listen-metrics-urls"] += "," + components.URL("http", addr, components.EtcdMetricsPort)
+	}
+	// Progress notifications keep quiet watches ahead of compaction. etcd 3.6 refuses the flag together with its older name.
+	if _, older := n.Spec.Spec.Etcd.Args["experimental-watch-progress-notify-interval"]; !older && n.Format.CreatedSince(release.Format8) {
+		own["watch-progress-notify-interval"] = "5s"
 	}
 	maps.Copy(own, n.Spec.Spec.Etcd.Args)
 	if gates := FeatureGates(own, n.Format); gates != "" {
