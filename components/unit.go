@@ -20,6 +20,7 @@ type Service struct {
 	Type         string // notify where the program says READY=1, else exec
 	After, Wants []string
 	PartOf       string   // one unit; may be empty
+	Companion    string   // see resource.Unit
 	Environment  []string // NAME=value
 	// EnvironmentFile is a file of such lines, with a - before it where it may be missing; empty: none.
 	EnvironmentFile string
@@ -54,7 +55,7 @@ func (s Service) Resources(host string, reads ...resource.Resource) ([]resource.
 	if err != nil {
 		return nil, err
 	}
-	unit := resource.Unit{Host: host, Name: s.Name + ".service", Detached: s.Detached, Tables: s.Tables, Wait: s.wait}
+	unit := resource.Unit{Host: host, Name: s.Name + ".service", Detached: s.Detached, Tables: s.Tables, Wait: s.wait, Companion: s.Companion}
 	for _, r := range append([]resource.Resource{file}, reads...) {
 		if f, ok := r.(resource.File); ok && f.Needs != "" {
 			unit.Inputs = append(unit.Inputs, f.Needs)

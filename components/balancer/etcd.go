@@ -10,6 +10,8 @@ import (
 const (
 	// EtcdName is the unit, without suffix, of the balancer between an API server and the etcd members.
 	EtcdName = "clusterctl-etcd-balancer"
+	// EtcdUnit is that unit with its suffix.
+	EtcdUnit = EtcdName + ".service"
 
 	etcdConfigPath = components.KubernetesDir + "/etcd-balancer.json"
 )

@@ -71,13 +71,14 @@ func service(n components.Node, component, kind string, args []string, after []s
 	if server {
 		stop = shutdownDelay(n) + 28*time.Second // for requests that are under way
 	}
-	wants := []string{"network-online.target"}
+	wants, companion := []string{"network-online.target"}, ""
 	if server && balancer.BalancesEtcd(n) { // With Requires, systemd would restart the API server after a crash of the balancer.
-		wants = append(wants, balancer.EtcdName+".service")
+		companion = balancer.EtcdUnit
+		wants = append(wants, companion)
 	}
 	unit, err := components.Service{
 		Name: component, Description: "Kubernetes " + strings.TrimPrefix(component, "kube-"), Type: kind,
-		After: slices.Concat(wants, after), Wants: wants,
+		After: slices.Concat(wants, after), Wants: wants, Companion: companion,
 		Args: append([]string{link.Path}, args...), Limits: n.Facts.SysResource, OOMScore: -900, Detached: server, StopTimeout: stop,
 		Tables: tables, Confined: !proxy, Networks: proxy,
 	}.On(n).Resources(n.Host.Name, append([]resource.Resource{binary}, reads...)...)

@@ -203,6 +203,8 @@ type Unit struct {
 	// Wait is how long a run waits for the start, which continues afterwards. Zero: until systemd gives up.
 	Wait time.Duration
 
+	// Companion is a unit that systemd starts and stops together with this one. It may be empty.
+	Companion string
 	// Manifest is the path of a static pod that the unit replaces if it exists. It may be empty.
 	Manifest string
 

@@ -314,6 +314,9 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 	if fact.Active && r.flushed(want.Tables) {
 		fact.Drift = resource.Flushed
 	}
+	if c := r.units[want.Companion]; fact.Active && c["UnitFileState"] != "" && (c["ActiveState"] == "inactive" || c["ActiveState"] == "failed") {
+		fact.Drift = want.Companion + " is not running, and starts with this unit"
+	}
 	start, known := r.paths[invocationPath(name)]
 	stamp := r.paths[stampPath("units", name)]
 	if fact.Active && known && later(start.mtime, stamp.mtime) && slices.ContainsFunc(want.Reads, func(file resource.Read) bool {

@@ -122,6 +122,9 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 					fmt.Fprintf(&b, "path\t%s\n", dir)
 				}
 			}
+			if companion := r.(resource.Unit).Companion; companion != "" {
+				fmt.Fprintf(&b, "unit\t%s\n", companion)
+			}
 			if manifest := r.(resource.Unit).Manifest; manifest != "" {
 				fmt.Fprintf(&b, "path\t%s\n", manifest)
 			}

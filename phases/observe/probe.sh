@@ -253,6 +253,9 @@ machine() {
     [ -e "$f" ] && printf '%s\n' "$f"
   done
   [ "$named" ] || { section listener; ss -Hltnp 2>/dev/null; syncs; }
+  # An installed host can get the etcd balancer later. Its ports are 1D15 and 1D16.
+  [ ! "$named" ] || [ -h /run/systemd/units/invocation:clusterctl-etcd-balancer.service ] ||
+    ! grep -qs ':1D1[56] 0*:0000 0A' /proc/net/tcp /proc/net/tcp6 || { section listener; ss -Hltnp 2>/dev/null; }
 }
 
 # syncs tells how long ten small writes take that reach the disk, where etcd's data will be.

@@ -82,7 +82,7 @@ type Report struct {
 	DiskMount      map[string]string         // mount point by directory
 	DiskSync       time.Duration             // of a small write that reaches the disk, where etcd's data will be; zero: not measured
 	Blocked        map[string]Setting        // by kernel module: the line of modprobe.d(5) with what is run instead of loading it
-	Listeners      map[netip.AddrPort]string // programs that listen; only of hosts without an identity
+	Listeners      map[netip.AddrPort]string // programs that listen; of a host with an identity, only if the etcd balancer's ports are taken
 	Nets           []Net                     // addresses by interface
 	Routes         []netip.Prefix            // destinations, except those of flannel and of interfaces; only of hosts without an identity
 	InotifyWatches int

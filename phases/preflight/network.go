@@ -106,6 +106,8 @@ func ports(m machine) []Finding {
 		wanted = append(wantedPorts(m), wanted...)
 	} else if m.in.Adopting && m.report.Identity.UID == "" { // kubeadm's components have all other ports.
 		wanted = append(slices.DeleteFunc(wantedPorts(m), func(p port) bool { return p.user != "clusterctl-balancer" }), wanted...)
+	} else {
+		wanted = append(slices.DeleteFunc(wantedPorts(m), func(p port) bool { return p.user != "clusterctl-balancer" || !m.otherProgramHas(p) }), wanted...)
 	}
 	var out []Finding
 	for _, p := range wanted {
@@ -121,6 +123,13 @@ func ports(m machine) []Finding {
 			"port %d is in use%s, and %s needs it", p.number, by, p.user)...)
 	}
 	return out
+}
+
+// otherProgramHas reports whether a program that is not clusterctl's is known to listen on a port.
+func (m machine) otherProgramHas(p port) bool {
+	return slices.ContainsFunc(m.report.Listening, func(at netip.AddrPort) bool {
+		return p.taken(at) && m.report.Listeners[at] != "" && !strings.HasPrefix(m.report.Listeners[at], "clusterctl-")
+	})
 }
 
 // firewall: its rules are not read, so it is named on every host that has one, with what must be let in.

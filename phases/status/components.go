@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components/balancer"
 	"clusterctl/components/release"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
@@ -59,7 +60,7 @@ func binaries(answer string) (running []unitProcess, disk map[string][]string) {
 			if p, ours := observe.ParseProcess(f[1:]); ours {
 				disk[p.Project] = append(disk[p.Project], p.Version)
 			}
-		case len(f) > 2 && f[0] == "running":
+		case len(f) > 2 && f[0] == "running" && f[1] != balancer.EtcdName: // It changes its version with the API server.
 			if p, ours := observe.ParseProcess(f[2:]); ours {
 				running = append(running, unitProcess{f[1], p})
 			}

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"clusterctl/components/balancer"
 	"clusterctl/components/network"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/host"
@@ -22,6 +23,7 @@ func problems(h inventory.Host, pods network.Network, text string) []finding.Fin
 	for line := range strings.Lines(text) {
 		f := strings.Fields(line)
 		switch {
+		case strings.HasPrefix(line, "down "+balancer.EtcdUnit+" inactive") && strings.Contains(text, "down kube-apiserver.service inactive"): // It stops with its API server.
 		case len(f) >= 2 && f[0] == "down":
 			down := symptomf(layerOf(f[1]), h.Name, "%s: %s is %s", h.Name, f[1], strings.Join(f[2:], " "))
 			down.Class = f[1] + " is down"

@@ -21,6 +21,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components"
+	"clusterctl/components/balancer"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/dataplane"
@@ -95,7 +96,7 @@ func layerOf(unit string) finding.Layer {
 	switch unit {
 	case "etcd.service":
 		return finding.Etcd
-	case "kube-apiserver.service", "kube-controller-manager.service", "kube-scheduler.service":
+	case balancer.EtcdUnit, "kube-apiserver.service", "kube-controller-manager.service", "kube-scheduler.service":
 		return finding.API
 	}
 	return finding.Node

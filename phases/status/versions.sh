@@ -6,6 +6,10 @@
 # when systemd restarted those of the units in the last hour that it restarted often ("restarted unit seconds"), or "unchecked restarts"
 # if that takes longer than $journal_limit seconds.
 for d in /opt/clusterctl/*/*/; do [ -d "$d" ] && printf 'disk %s\n' "$d"; done
+case " $* " in *" kube-apiserver.service "*) # Only the installed unit says whether the API server uses the etcd balancer.
+  ! systemctl show --property=Wants,Requires -- kube-apiserver.service 2>/dev/null | grep -q clusterctl-etcd-balancer ||
+    set -- "$@" clusterctl-etcd-balancer.service ;;
+esac
 id= pid=0 state= since= restarts=0 many=
 tell() {
   [ "$id" ] || return 0
