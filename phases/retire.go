@@ -1,6 +1,8 @@
 package phases
 
 import (
+	"cmp"
+
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -29,11 +31,18 @@ func retireWaves(c *cluster.Model) (waves []engine.Wave, _ error) {
 	if c.Etcd.Replacing == h.Name {
 		waves, member = append(waves, withoutMember(h)), false
 	}
+	for _, other := range c.Inventory.Members() {
+		if other.Name != h.Name && c.Rejoins(other.Name) {
+			w := withoutMember(other)
+			w.Why = "it has lost its data"
+			waves = append(waves, w)
+		}
+	}
 	if online && !deleted && !member && c.Etcd.Members != nil && c.Inventory.RunsEtcd(h) {
 		waves = append(waves, engine.Wave{Resources: []resource.Resource{resource.Aside{Host: h.Name}}})
 	}
 	for i := range waves {
-		waves[i].Why = "the host is replaced"
+		waves[i].Why = cmp.Or(waves[i].Why, "the host is replaced")
 	}
 	if !online || !c.Replace.Reinstalls() {
 		return waves, nil

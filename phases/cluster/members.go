@@ -20,7 +20,7 @@ func PeerURL(h inventory.Host) string {
 // Joins tells whether a host's etcd member has to be added. Without a member list those are members that found the
 // cluster, and those that hold data of it.
 func (c *Model) Joins(h inventory.Host) bool {
-	if c.Etcd.Replacing == h.Name {
+	if c.Rejoins(h.Name) {
 		return true
 	}
 	if c.Etcd.Members == nil {
@@ -79,7 +79,7 @@ func (c *Model) Standing() []inventory.Host {
 		m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h))
 		i := slices.IndexFunc(c.Leaving, func(l Leaver) bool { return l.Host.Name == h.Name })
 		leaves := i >= 0 && (c.Leaving[i].First || c.Leaving[i].Away) || c.Hosts[h.Name].Transition == RetiresMember && !m.Alive
-		return !ok || !m.Voter || leaves || !c.Hosts[h.Name].Online() || c.Etcd.Replacing == h.Name
+		return !ok || !m.Voter || leaves || !c.Hosts[h.Name].Online() || c.Rejoins(h.Name)
 	})
 }
 
@@ -159,7 +159,7 @@ func (c *Model) entries() []components.EtcdMember {
 			name = c.Inventory.Hosts[i].Name
 		}
 		leaves := slices.ContainsFunc(c.Leaving, func(l Leaver) bool { return l.First && l.Host.Name == name }) || c.Hosts[name].Transition == RetiresMember && !m.Alive
-		if name == c.Etcd.Replacing || leaves || !m.Voter && !m.Started {
+		if c.Rejoins(name) || leaves || !m.Voter && !m.Started {
 			continue
 		}
 		out = append(out, components.EtcdMember{Name: name, PeerURL: m.PeerURL})
@@ -196,12 +196,23 @@ func (c *Model) memberFacts() resource.Facts {
 func (c *Model) lostData() etcdapi.Members {
 	var out etcdapi.Members
 	for _, h := range c.Inventory.Members() {
-		m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h))
-		if ok && m.Voter && m.Started && !m.Alive && (m.Split || c.Hosts[h.Name].EtcdData == NoData) && c.Etcd.Replacing != h.Name {
+		if m, _ := c.Etcd.Members.Find(h.Name, PeerURL(h)); c.hasLostData(h.Name) && !c.Rejoins(h.Name) {
 			out = append(out, m)
 		}
 	}
 	return out
+}
+
+func (c *Model) hasLostData(name string) bool {
+	h, listed := c.Inventory.Get(name)
+	m, ok := c.Etcd.Members.Find(name, PeerURL(h))
+	return listed && c.Inventory.RunsEtcd(h) && ok && m.Voter && m.Started && !m.Alive && (m.Split || c.Hosts[name].EtcdData == NoData)
+}
+
+// Rejoins reports whether a replacement removes a host's member and adds it again. Members that have lost their data are
+// replaced together, because etcd adds no member while another one is down.
+func (c *Model) Rejoins(name string) bool {
+	return name == c.Etcd.Replacing || c.hasLostData(c.Etcd.Replacing) && c.hasLostData(name)
 }
 
 // emptied reports whether every host of etcd lost its data: the state knows that there was some, or something of the cluster

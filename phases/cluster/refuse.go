@@ -269,6 +269,12 @@ func ReplaceArithmetic(c *Model, name string) string {
 		return text
 	}
 	rest := c.Etcd.Members.Without(m.ID)
-	added := append(rest, etcdapi.Entry{Name: name, Voter: true, Alive: true})
-	return fmt.Sprintf("%s; while %s is removed: %s; after it rejoins: %s", text, name, rest.Arithmetic(), added.Arithmetic())
+	added := []etcdapi.Entry{{Name: name, Voter: true, Alive: true}}
+	for _, other := range rest {
+		if other.Voter && other.Name != "" && c.Rejoins(other.Name) {
+			text = other.Name + " has also lost its etcd data, and rejoins as a new member; " + text
+			rest, added = rest.Without(other.ID), append(added, etcdapi.Entry{Name: other.Name, Voter: true, Alive: true})
+		}
+	}
+	return fmt.Sprintf("%s; while %s is removed: %s; after it rejoins: %s", text, name, rest.Arithmetic(), append(rest, added...).Arithmetic())
 }
