@@ -133,6 +133,11 @@ func (s *Secrets) LostAuthorities() (out []Material) {
 	return out
 }
 
+// SignerLost reports whether a CA that signs is Lost. Its certificates cannot be reissued until it is replaced.
+func (s *Secrets) SignerLost() bool {
+	return slices.ContainsFunc(Authorities(), func(name Authority) bool { return s.Signer(name).Lost() })
+}
+
 // issuer returns the CA that signs a new certificate. While the signer is Lost, its successor signs for hosts that join.
 func (s *Secrets) issuer(name Authority) CA {
 	if g := s.authorities[name]; g.current.Lost() && len(g.next) > 0 {

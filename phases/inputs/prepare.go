@@ -254,7 +254,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 func (p Prepared) FinishRotations(dir *state.Dir) error {
 	s := p.Cluster.Secrets
 	for _, m := range pki.Materials() {
-		if s.Stage(m) != pki.Dropped {
+		if s.Stage(m) != pki.Dropped || m == pki.Leaves && s.SignerLost() {
 			continue
 		}
 		if err := s.Finish(m); err != nil {

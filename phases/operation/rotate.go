@@ -38,6 +38,9 @@ func (o *Operation) Rotate(ctx context.Context, r rotation.Request) (*Result, er
 	} else if slices.ContainsFunc(r.Materials, func(m pki.Material) bool { return m != pki.Leaves }) {
 		command = pending.RotateKeys
 	}
+	if slices.Contains(r.Materials, pki.Leaves) && stored.SignerLost() {
+		return nil, remedy.Refuse("cannot reissue the certificates, because the key of a CA is lost; %s", remedy.Textf("finish the recovery: clusterctl state recover %s", o.Spec.Path))
+	}
 	defer o.as(command)()
 	if command == pending.RotateKeys && !r.Back {
 		if err := o.alone(ctx); err != nil {
