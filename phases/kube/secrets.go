@@ -50,8 +50,8 @@ func (c *Client) RewriteSecrets(ctx context.Context) (n int, err error) {
 		options.Continue = page.Continue
 	}
 	if len(failed) > 0 {
-		return n, remedy.With(fmt.Errorf("%d Secrets could not be written with the new key, so the previous key is kept:\n  %s",
-			len(failed), strings.Join(failed, "\n  ")), "fix these errors, then run the same command again")
+		return n, remedy.With(fmt.Errorf("these Secrets could not be written with the new key, so the previous key is kept:\n  %s",
+			strings.Join(failed, "\n  ")), "fix these errors, then run the same command again")
 	}
 	return n, nil
 }

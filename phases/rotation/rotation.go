@@ -104,6 +104,9 @@ func (o *Rotator) Advance(ctx context.Context, r Request) error {
 			c.turn.Notes = append(c.turn.Notes, "in addition to this plan, the command restarts each workload whose pods started before the new CA, including the add-ons")
 			c.turn.Notes = append(c.turn.Notes, o.evictionNotes(ctx)...)
 		}
+		if m == pki.ServiceAccountKeys && r.AtOnce && (c.drop || !r.DropFormer) { // A revocation drops the key in a later request.
+			c.turn.Notes = append(c.turn.Notes, "the command invalidates all service account tokens that the previous key has signed, without waiting for them to expire")
+		}
 		open = append(open, c)
 	}
 	for len(open) > 0 {
