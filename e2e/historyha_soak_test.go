@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -40,6 +39,7 @@ func (s rackSite) Address(name string) netip.Addr {
 }
 
 func (s rackSite) Console(name string) host.Host { return s.consoles[name] }
+func (rackSite) BeforeEachStep(func())           {}
 func (rackSite) Violations() []history.Violation { return nil }
 
 func (s rackSite) Pass(d time.Duration) {
@@ -114,7 +114,7 @@ func playOnRealHosts(t *testing.T, actions []string) (trace string) {
 	const name = "e2e-lives"
 	s := rackSite{t: t, off: &sync.Map{}, rack: harness.NewRack(t, name+"-rack"), consoles: map[string]host.Host{}}
 	s.rack.Layout.Spec.Workers = nil
-	s.machines = s.rack.Machines(t, slices.Concat(history.Planes, history.Workers)...)
+	s.machines = s.rack.Machines(t, history.Machines(actions)...)
 	for _, h := range s.machines.Hosts {
 		s.consoles[h.Name] = sshhost.New(h, sshhost.Options{})
 		t.Cleanup(func() { _ = s.consoles[h.Name].Close() })

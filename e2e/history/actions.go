@@ -27,19 +27,15 @@ func (p *Player) commands(arg string) map[string]func() {
 		}
 	}
 	return map[string]func(){
-		"found":     func() { p.found(arg) },
+		"found":     p.found,
 		"up":        p.up,
-		"grow":      apply(func(s *settings) { s.planes = Planes }),
+		"grow":      apply(func(s *settings) { *s.members() = p.layout.voters }),
 		"add":       apply(func(s *settings) { s.workers = Workers }),
 		"configure": apply(func(s *settings) { s.maxPods++ }),
-		"shrink": apply(func(s *settings) {
-			if slices.Contains(s.planes, arg) {
-				s.planes = []string{arg}
-			}
-		}),
-		"remove":  func() { p.removeWorker(arg) },
-		"upgrade": func() { p.upgrade(arg) },
-		"job":     func() { p.runJob(arg) },
+		"shrink":    apply(func(s *settings) { *s.members() = shrunk(*s.members(), arg) }),
+		"remove":    func() { p.removeWorker(arg) },
+		"upgrade":   func() { p.upgrade(arg) },
+		"job":       func() { p.runJob(arg) },
 		"rotate": func() {
 			if p.rotating = []string{"certs rotate SPEC --yes --ca", arg}; strings.HasSuffix(arg, "-key") {
 				p.rotating = []string{"certs rotate SPEC --yes", "--" + arg}
@@ -49,6 +45,12 @@ func (p *Player) commands(arg string) map[string]func() {
 		"finish-rotation": func() {
 			if p.rotating != nil && p.cli(append(p.rotating, "--restart-pods")...).Code == 0 {
 				p.cli(append(p.rotating, "--drop-previous")...)
+			}
+		},
+		"undo-rotation": func() { // The first run pauses if others use the key.
+			if p.rotating != nil && p.cli(append(p.rotating, "--rollback")...).Code == 0 && strings.Contains(p.last.Stderr, "the rollback is paused") {
+				p.Pass(2 * time.Hour) // Pods renew their tokens.
+				p.cli(append(p.rotating, "--rollback")...)
 			}
 		},
 		"revoke":  func() { p.revoke(arg) },
@@ -67,8 +69,8 @@ func (p *Player) events(arg string) map[string]func() {
 		string(Partition): func() { p.inflict(Partition, arg) },
 		string(LoseDisk):  func() { p.loseDisk(arg) },
 		"heal":            p.heal,
-		"months":          func() { p.Pass(100 * 24 * time.Hour) },
-		"older-state":     func() { p.must(Copy(state, p.Dir+".older")) },
+		"months":          func() { p.changes++; p.Pass(100 * 24 * time.Hour) },
+		"older-state":     func() { p.changes++; p.must(Copy(state, p.Dir+".older")) },
 		"older-spec": func() {
 			older := p.earlier
 			p.edit(func(s *settings) { *s = older })
@@ -78,6 +80,7 @@ func (p *Player) events(arg string) map[string]func() {
 			}
 		},
 		"lose-state": func() {
+			p.changes++
 			p.must(Copy(p.Dir+".lost", state))
 			p.must(os.RemoveAll(state))
 			if r := p.cli("state recover SPEC --yes"); r.Code == 3 && !strings.Contains(r.Stderr, "the state is saved") { // The operator has to find a copy.
@@ -85,12 +88,13 @@ func (p *Player) events(arg string) map[string]func() {
 			}
 		},
 		"lose-majority": func() {
-			for _, name := range without(Planes, arg) {
+			for _, name := range without(p.layout.voters, arg) {
 				p.inflict(PowerOff, name)
 			}
 		},
 		"hourly-backup": func() {
-			for _, name := range p.spec.planes {
+			for _, name := range *p.spec.members() {
+				p.changes++
 				_, _ = p.shell(name, "systemctl", "start", "etcd-backup.service") // It fails without a quorum.
 			}
 		},
@@ -102,14 +106,16 @@ func (p *Player) events(arg string) map[string]func() {
 	}
 }
 
-func (p *Player) found(planes string) {
-	layout := map[string]settings{"1": {planes: Planes[:1], workers: Workers}, "3": {planes: Planes, workers: Workers}, "compact": {planes: Planes, schedulable: true}}[planes]
-	layout.version, layout.maxPods = p.Versions[0], 100
-	p.edit(func(s *settings) { *s = layout })
+func (p *Player) found() {
+	p.edit(func(s *settings) {
+		*s = p.layout.settings
+		s.version, s.maxPods = p.Versions[0], 100
+	})
 	if p.earlier = p.spec; p.cli("up SPEC --yes").Code != 0 {
 		p.broken("the cluster is created")
 	}
 	p.addTenant()
+	p.checkWrites()
 	p.runJob("backup")
 	p.must(Copy(p.Dir+".older", filepath.Join(p.Dir, ".clusterctl")))
 }
@@ -117,7 +123,7 @@ func (p *Player) found(planes string) {
 // up applies the spec, with the operator's consent to remove control planes.
 func (p *Player) up() {
 	words := []string{"up SPEC --yes"}
-	for _, name := range without(Planes, p.spec.planes...) {
+	for _, name := range without(p.layout.voters, *p.spec.members()...) {
 		words = append(words, "--allow-remove", name)
 	}
 	p.paused = false
@@ -147,6 +153,7 @@ var ends = map[Fault]Fault{PowerOff: PowerOn, LoseLogin: RegainLogin, Partition:
 func (p *Player) inflict(f Fault, name string) {
 	if p.faults[name] == "" {
 		p.faults[name] = f
+		p.changes++
 		p.Inflict(f, name)
 	}
 }
@@ -155,12 +162,14 @@ func (p *Player) heal() {
 	for _, name := range slices.Sorted(maps.Keys(p.faults)) {
 		p.Inflict(ends[p.faults[name]], name)
 		delete(p.faults, name)
+		p.changes++
 	}
 	p.Pass(30 * time.Second)
 }
 
 func (p *Player) loseDisk(name string) {
 	if p.faults[name] == "" {
+		p.changes++
 		p.Inflict(LoseDisk, name)
 		p.Pass(10 * time.Second)
 	}

@@ -51,9 +51,12 @@ func (p *Player) follow(steps []step) {
 		if removed := removedWorker.FindString(s.Action + " " + s.Command); removed != "" && strings.HasPrefix(s.Action, "get the updated spec") {
 			p.cli("up SPEC --yes", removed) // The operator took the worker out of the spec, and has lost the state since.
 		} else if s.EditsSpec && (strings.HasPrefix(s.Action, "keep") || strings.HasPrefix(s.Action, "get the updated spec")) {
-			p.edit(func(s *settings) { s.planes = slices.Clone(Planes) })
+			p.edit(func(s *settings) { *s.members() = slices.Clone(p.layout.voters) })
+		} else if strings.Contains(s.Action, "add the host to the spec") { // A removed host has returned, and no state knows its address.
+			p.edit(func(s *settings) { *s.members(), s.workers = slices.Clone(p.layout.voters), Workers })
+			p.up()
 		} else if s.EditsSpec {
-			p.giveUp(slices.DeleteFunc(slices.Clone(Planes), func(name string) bool { return !strings.Contains(s.Action, name) }))
+			p.giveUp(slices.DeleteFunc(slices.Clone(p.layout.voters), func(name string) bool { return !strings.Contains(s.Action, name) }))
 		}
 		if !prompts.MatchString(s.Command) || s.Fallback && succeeded {
 			continue
@@ -83,19 +86,19 @@ func (p *Player) consenting(words ...string) Result {
 	return p.last
 }
 
-// giveUp takes control planes out of the spec. Their number must stay odd.
+// giveUp takes etcd members out of the spec. Their number must stay odd.
 func (p *Player) giveUp(names []string) {
-	if left := without(p.spec.planes, names...); len(left) > 0 && len(left) < len(p.spec.planes) {
+	if left := without(*p.spec.members(), names...); len(left) > 0 && len(left) < len(*p.spec.members()) {
 		if !p.hasCopy(left[0], "/registry/") {
 			slices.Reverse(left)
 		}
-		p.edit(func(s *settings) { s.planes = left[:1] })
+		p.edit(func(s *settings) { *s.members() = slices.Sorted(slices.Values(left[:len(left)-1+len(left)%2])) })
 	}
 }
 
 // repair follows doctor while the faults last. The operator takes the control planes that are off for lost.
 func (p *Player) repair() {
-	p.giveUp(slices.DeleteFunc(slices.Clone(Planes), func(name string) bool { return p.faults[name] != PowerOff }))
+	p.giveUp(slices.DeleteFunc(slices.Clone(p.layout.voters), func(name string) bool { return p.faults[name] != PowerOff }))
 	steps, _ := p.doctor()
 	p.follow(steps)
 }

@@ -11,9 +11,6 @@ import (
 // A history is a list of actions. An action is NAME[:ARGUMENT][@STEPS[:ACTION]]: after so many steps, its first
 // command is killed, or another action happens. An action that does not apply does nothing, so any part of a history is one.
 
-// unsettling matches the actions that leave an operation unfinished, or a fault behind.
-var unsettling = regexp.MustCompile(`@|^(upgrade:|rotate:cluster|lose-|power-off|partition|older-state)`)
-
 // failedHost matches a fault of a worker, which an operator is likely to act on next.
 var failedHost = regexp.MustCompile(`(?:lose-login|power-off|partition):(w-.)$`)
 
@@ -22,12 +19,17 @@ var failedHost = regexp.MustCompile(`(?:lose-login|power-off|partition):(w-.)$`)
 func Generate(seed uint64, length int) []string {
 	random := rand.New(rand.NewPCG(seed, 0))
 	pick := func(from ...string) string { return from[random.IntN(len(from))] }
-	plane, machine := func() string { return pick(Planes...) }, func() string { return pick(slices.Concat(Planes, Workers)...) }
+	out := strings.Fields(pick("found:3", "found:3", "found:compact", "found:1 grow", "found:1 grow", "found:1", "found:5", "found:etcd"))
+	l := layoutOf(out)
+	s := newSketch(l, out[1:])
+	plane, machine := func() string { return pick(l.voters...) }, func() string { return pick(l.machines()...) }
 	command := func(from ...string) string {
-		if random.IntN(3) > 0 {
-			return pick(from...)
+		action := pick(from...)
+		if steps := s.steps(action); steps > 0 && random.IntN(5) < 3 {
+			fault := pick(":power-off:"+machine(), ":power-off:"+machine(), ":partition:"+machine(), ":lose-disk:"+plane(), ":second-operator")
+			return fmt.Sprintf("%s@%d%s", action, 1+random.IntN(steps), pick("", "", "", fault, fault))
 		}
-		return fmt.Sprintf("%s@%d%s", pick(from...), 1+random.IntN(1<<(3+random.IntN(6))), pick("", "", "", ":power-off:"+machine(), ":second-operator"))
+		return action
 	}
 	commands := []func() string{
 		func() string { return command("grow", "grow", "shrink:"+plane()) },
@@ -35,7 +37,7 @@ func Generate(seed uint64, length int) []string {
 		func() string { return command("upgrade", "upgrade:"+machine(), "upgrade:"+plane(), "configure") },
 		func() string { return command("job:certificates", "job:certificates", "job:backup", "job:repair") },
 		func() string {
-			return command("rotate:etcd", "rotate:cluster", "rotate:front-proxy", "rotate:service-account-key", "rotate:encryption-key", "finish-rotation")
+			return command("rotate:etcd", "rotate:cluster", "rotate:front-proxy", "rotate:service-account-key", "rotate:encryption-key", "finish-rotation", "undo-rotation")
 		},
 		func() string { return command("revoke:kubeconfig", "revoke:state", "up") },
 		func() string { return command("reboot:"+machine(), "replace:"+machine(), "replace:"+plane()) },
@@ -55,19 +57,24 @@ func Generate(seed uint64, length int) []string {
 			chosen = append(chosen, kinds[i])
 		}
 	}
-	out := strings.Fields(pick("found:3", "found:1 grow", "found:1 "+command("grow")))
-	if out[0] == "found:3" && seed%2 == 0 {
-		out[0] = "found:compact"
-	}
-	for len(out) < length {
+	for tries := 0; len(out) < length; tries++ {
 		next := chosen[random.IntN(len(chosen))]()
-		if unsettling.MatchString(out[len(out)-1]) && random.IntN(3) == 0 { // Scheduled jobs and repairs belong to every history.
-			next = command("job:certificates", "job:certificates", "job:repair", "repair", "repair", "up")
+		if tries > 20*length { // The chosen kinds have nothing left to do.
+			next = commands[random.IntN(len(commands))]()
+		}
+		if s.unsettled() && random.IntN(4) == 0 { // Scheduled jobs and repairs belong to every history.
+			next = command("job:certificates", "job:certificates", "job:repair", "repair", "repair", "up", "finish-rotation", "undo-rotation")
 		}
 		if hit := failedHost.FindStringSubmatch(out[len(out)-1]); hit != nil && random.IntN(3) == 0 {
 			next = command("replace:"+hit[1], "reboot:"+hit[1], "remove:"+hit[1], "remove:"+hit[1])
 		}
-		out = append(out, next)
+		if len(out) == 1 && out[0] == "found:1" {
+			next = pick(command("grow"), command("grow"), next)
+		}
+		if s.applies(next) {
+			s.play(next)
+			out = append(out, next)
+		}
 	}
 	return out
 }

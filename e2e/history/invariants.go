@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -16,6 +17,7 @@ import (
 
 // ledger has the Secrets that the cluster has acknowledged.
 type ledger struct {
+	writing sync.Mutex // see beforeStep
 	written int
 	owed    []int // those that must exist
 	backup  backup
@@ -75,11 +77,15 @@ func (p *Player) checkWrites() (servers int) {
 		if len(lost) > 0 {
 			p.broken("no acknowledged write is lost", name+" lacks "+strings.Join(lost, ", "))
 		}
-		p.written++
-		if _, err := api.CoreV1().Secrets("default").Create(p.T.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: secretName(p.written)}}, metav1.CreateOptions{}); err == nil {
-			p.owed = append(p.owed, p.written)
-		}
+		p.write(name, api)
 	})
+}
+
+func (p *Player) write(_ string, api kubernetes.Interface) {
+	p.written++
+	if _, err := api.CoreV1().Secrets("default").Create(p.T.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: secretName(p.written)}}, metav1.CreateOptions{}); err == nil {
+		p.owed = append(p.owed, p.written)
+	}
 }
 
 // checkOneCluster requires that all API servers of the spec serve, and that no machine serves other data.
@@ -87,7 +93,7 @@ func (p *Player) checkOneCluster() {
 	if p.checkWrites() < len(p.spec.planes) {
 		p.broken("all API servers of a healthy cluster are ready")
 	}
-	p.eachServer(Planes, func(name string, api kubernetes.Interface) {
+	p.eachServer(p.layout.servers(), func(name string, api kubernetes.Interface) {
 		if lost, _ := p.missing(api); len(lost) > 0 {
 			p.broken("one cluster serves", name)
 		}
@@ -148,7 +154,7 @@ func (p *Player) hasCopy(name, key string) bool {
 
 // excuseUnreachable forgets the writes of which no reachable member has a copy.
 func (p *Player) excuseUnreachable() {
-	for len(p.owed) > 0 && !slices.ContainsFunc(Planes, func(name string) bool { return p.hasCopy(name, secretName(p.owed[len(p.owed)-1])) }) {
+	for len(p.owed) > 0 && !slices.ContainsFunc(p.layout.voters, func(name string) bool { return p.hasCopy(name, secretName(p.owed[len(p.owed)-1])) }) {
 		p.owed = p.owed[:len(p.owed)-1]
 	}
 }
@@ -167,7 +173,7 @@ func (p *Player) forgetSinceBackup() {
 // keepsPause runs a command that must leave a paused upgrade where it is.
 func (p *Player) keepsPause(words ...string) {
 	upgraded := func() (out []string) {
-		for _, name := range slices.Concat(Planes, Workers) {
+		for _, name := range p.layout.machines() {
 			if unit, _ := p.shell(name, "cat", "/etc/systemd/system/kubelet.service"); strings.Contains(unit, p.Versions[1]) {
 				out = append(out, name)
 			}

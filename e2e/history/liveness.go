@@ -16,8 +16,9 @@ var keepSettled = []string{"found", "up", "grow", "add", "configure", "shrink", 
 
 // toleratedFault returns the one faulty host of an otherwise settled cluster that has a quorum without it, or "".
 func (p *Player) toleratedFault() string {
+	members := *p.spec.members()
 	for name := range p.faults {
-		if !p.unsettled && len(p.faults) == 1 && (slices.Contains(p.spec.workers, name) || len(p.spec.planes) == len(Planes) && slices.Contains(Planes, name)) {
+		if !p.unsettled && len(p.faults) == 1 && (slices.Contains(p.spec.workers, name) || len(members) > 1 && slices.Contains(members, name) || p.spec.etcd != nil && slices.Contains(p.spec.planes, name)) {
 			return name
 		}
 	}
@@ -41,6 +42,9 @@ func (p *Player) actLively(action string) {
 	const skipped, refused = 4, 3
 	detail := fmt.Sprintf("%s of %s, %s, exit code %d", p.faults[bad], bad, action, p.last.Code)
 	_, verdict, _ := strings.Cut("\n"+p.last.Stderr, "\nerror")
+	if name == "repair" { // Its last command can be doctor.
+		verdict += p.last.Stdout
+	}
 	switch {
 	case action == "job:backup" || name == "revoke" && slices.Contains(Workers, bad):
 		p.broken("backups and revocations succeed under a tolerated fault", detail)

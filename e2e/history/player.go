@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -23,22 +24,28 @@ type Player struct {
 	Image    string    // of the tenant's pods
 
 	// Trace has the exit code of each action's last command, and the members at the end.
-	Trace []string
+	Trace   []string
+	Effects Effects
 
+	layout        layout
 	spec, earlier settings
 	faults        map[string]Fault // that last, by machine
 	during        *Interruption
 	last          Result
 	rotating      []string // the flags of the last rotation
 	paused        bool
-	unsettled     bool        // see keepSettled
-	leaked        *tls.Config // a credential from before a revocation
+	unsettled     bool         // see keepSettled
+	leaked        *tls.Config  // a credential from before a revocation
+	changes       int          // by events
+	steps         atomic.Int64 // of the current action
+	restoring     bool         // the current command may discard writes
 	ledger
 }
 
 // settings are what histories change in the spec.
 type settings struct {
 	planes, workers []string
+	etcd            []string // nil with stacked etcd
 	version         string
 	maxPods         int
 	schedulable     bool // the control planes run the tenant
@@ -47,7 +54,8 @@ type settings struct {
 // Play fails the test with a message that starts with "invariant: " when one is broken.
 func (p *Player) Play(actions []string) {
 	p.must(Validate(actions))
-	p.faults = map[string]Fault{}
+	p.faults, p.layout = map[string]Fault{}, layoutOf(actions)
+	p.BeforeEachStep(p.beforeStep)
 	for _, action := range actions {
 		p.T.Logf("action %s", action)
 		whole, interruption, interrupted := strings.Cut(action, "@")
@@ -60,7 +68,7 @@ func (p *Player) Play(actions []string) {
 				p.during = &Interruption{after, func() { p.act(event) }}
 			}
 		}
-		p.actLively(whole)
+		p.count(func() { p.actLively(whole) })
 		p.Trace = append(p.Trace, fmt.Sprintf("%s=%d", action, p.last.Code))
 		p.Pass(5 * time.Second)
 		p.checkWrites()
@@ -92,6 +100,10 @@ func (p *Player) edit(change func(*settings)) {
 		}
 		return out
 	}
+	etcd := ""
+	if p.spec.etcd != nil {
+		etcd = "  etcd: {hosts: [" + hosts(p.spec.etcd) + "]}\n"
+	}
 	p.must(os.WriteFile(p.path(), fmt.Appendf(nil, `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: %s}
@@ -101,7 +113,7 @@ spec:
   addons: {metrics: none}
   controlPlane: {schedulable: %t, hosts: [%s]}
   workers: [{name: default, hosts: [%s]}]
-`, p.Name, p.spec.version, p.spec.maxPods, p.Login, p.spec.schedulable, hosts(p.spec.planes), hosts(p.spec.workers)), 0o600))
+%s`, p.Name, p.spec.version, p.spec.maxPods, p.Login, p.spec.schedulable, hosts(p.spec.planes), hosts(p.spec.workers), etcd), 0o600))
 }
 
 // cli runs a command, in which SPEC stands for the spec.
@@ -112,7 +124,10 @@ func (p *Player) cli(words ...string) Result {
 	} else {
 		during = nil
 	}
-	p.last = p.Run(p.Dir, strings.Fields(line), during)
+	p.restoring = strings.HasPrefix(line, "etcd restore")
+	if p.last = p.Run(p.Dir, strings.Fields(line), during); p.last.Code == Killed {
+		p.Effects.Fired++
+	}
 	said := p.last.Stdout + p.last.Stderr
 	if p.T.Logf("clusterctl %s: exit code %d", line, p.last.Code); p.last.Code > 0 && !strings.Contains(line, "-o json") {
 		p.T.Log(said[max(strings.Index(said, "\nerror"), len(said)-1500, 0):])

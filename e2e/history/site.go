@@ -16,6 +16,9 @@ import (
 var (
 	Planes  = []string{"cp-1", "cp-2", "cp-3"}
 	Workers = []string{"w-1", "w-2"}
+
+	fivePlanes = []string{"cp-1", "cp-2", "cp-3", "cp-4", "cp-5"}
+	etcdHosts  = []string{"etcd-1", "etcd-2", "etcd-3"}
 )
 
 // Fault is something that happens to a machine.
@@ -40,10 +43,15 @@ type Violation struct {
 
 // What a run must print before it may take something from the cluster.
 var (
-	AnnouncesOutage  = regexp.MustCompile(`API downtime: +[^n ]|API will be unavailable`)
-	AnnouncesNoDrain = regexp.MustCompile(`not (be )?drained|etcd is restored from a backup`)
-	AnnouncesRestore = regexp.MustCompile(`etcd is restored from a backup`)
+	AnnouncesOutage        = regexp.MustCompile(`API downtime: +[^n ]|API will be unavailable`)
+	AnnouncesRestore       = regexp.MustCompile(`etcd is restored from a backup`)
+	AnnouncesRevokedTokens = regexp.MustCompile(`invalidates all service account tokens`)
 )
+
+// AnnouncesNoDrain matches the note that a host is not drained.
+func AnnouncesNoDrain(name string) *regexp.Regexp {
+	return regexp.MustCompile(regexp.QuoteMeta(name) + `\b.*not (be )?drained`)
+}
 
 // Interruption happens during a run, after a number of its steps.
 type Interruption struct {
@@ -70,6 +78,8 @@ type Site interface {
 	Inflict(Fault, string)
 	// Pass lets time pass, as far as the site's clock allows.
 	Pass(time.Duration)
+	// BeforeEachStep sets a function that runs before each change of a run. Real hosts never call it.
+	BeforeEachStep(func())
 	// Violations returns what the site has seen since the last call. Real hosts cannot judge single steps.
 	Violations() []Violation
 }

@@ -22,7 +22,7 @@ type encryptionKey struct{ Name, Secret, provider string }
 
 func (p *process) startAPIServer() error {
 	members := p.flag("etcd-servers")
-	if strings.HasSuffix(members, ":7445") { // The balancer restarts with its API server.
+	if p.viaBalancer = strings.HasSuffix(members, ":7445"); p.viaBalancer { // The balancer restarts with its API server.
 		members = p.read("/etc/kubernetes/etcd-balancer.json")
 	}
 	p.backends = p.machinesIn(members)

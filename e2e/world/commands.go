@@ -94,7 +94,7 @@ func (c *command) actions() map[string]func() error {
 		"test":      func() error { return exitUnless(c.files[c.args[len(c.args)-1]] == nil == (c.args[0] == "!"), 1) },
 		"remove":    func() error { return c.change("remove the cluster", c.remove) },
 		"stop-etcd": func() error { return c.change("stop etcd", func() error { c.stop(etcd); return nil }) },
-		"systemctl": func() error { c.backUp(); return exitUnless(c.session.console, 1) },
+		"systemctl": c.systemctl,
 		"grep":      func() error { return exitUnless(strings.Contains(c.read(c.args[2]), c.args[1]), 1) },
 		"checksum":  func() error { return exitUnless(c.files[c.args[0]] != nil, 1) },
 		"etcd-data": func() error { return exitUnless(c.running(etcd) != nil && c.running(etcd).member == data, 1) },
@@ -106,6 +106,16 @@ func (c *command) actions() map[string]func() error {
 			return exitUnless(data != nil, 4)
 		},
 	}
+}
+
+// systemctl stops a unit or starts the backup. Only a test's console runs it.
+func (c *command) systemctl() error {
+	if c.args[0] == "stop" {
+		c.stop(c.args[1])
+	} else {
+		c.backUp()
+	}
+	return exitUnless(c.session.console, 1)
 }
 
 func (c *command) checksums(names []string) {

@@ -116,6 +116,9 @@ func (c *command) versions() {
 			c.printf("disk %s/", name)
 		}
 	}
+	if slices.Contains(c.args, apiServer) && c.wantsEtcdBalancer() {
+		c.args = append(slices.Clone(c.args), etcdBalancer)
+	}
 	for _, name := range c.args {
 		if u := c.unitNamed(name); u.state() != "active" {
 			c.printf("down %s %s", name, u.state())

@@ -234,7 +234,9 @@ func (p *process) campaign() {
 
 // chooseMember connects an API server. Its balancer prefers the cluster with the highest revision, which a restore raises.
 func (p *process) chooseMember() {
-	p.storage = nil
+	if p.storage = nil; p.viaBalancer && p.running(etcdBalancer) == nil {
+		return
+	}
 	for _, m := range p.backends {
 		e := m.running(etcd)
 		if e != nil && e.leader != nil && e.member.db.votes(e.member.id) && p.reaches(m) && p.mayUse(e) {

@@ -72,14 +72,21 @@ func (s *Session) change(m *machine, what string, do func() error) error {
 		return err
 	}
 	s.settle()
-	before := s.vitals()
+	s.judgeStarts()
+	s.judge(nil)
+	last := s.serial
 	err := do()
 	s.settle()
-	for v, holds := range s.vitals() {
-		if before[v] && !holds && time.Since(s.faulted) > 0 { // No check can see a fault at the instant of its step.
-			s.violations = append(s.violations, history.Violation{Text: fmt.Sprintf("a step costs %s: %.80s on %s", v.name, what, m.name), Unless: v.unless})
+	made := &step{host: m.name, what: what}
+	for _, u := range m.units {
+		if u.process != nil && u.process.pid > last {
+			s.starting = append(s.starting, start{u.process, made})
 		}
 	}
+	if time.Since(s.faulted) == 0 { // No check can see a fault at the instant of its step.
+		made = nil
+	}
+	s.judge(made)
 	return err
 }
 

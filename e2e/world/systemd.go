@@ -19,6 +19,8 @@ const (
 	apiServer = "kube-apiserver.service"
 	manager   = "kube-controller-manager.service"
 	kubelet   = "kubelet.service"
+
+	etcdBalancer = "clusterctl-etcd-balancer.service"
 )
 
 type unit struct {
@@ -48,6 +50,8 @@ type process struct {
 	leader  *process  // of etcd; nil without a quorum
 	storage *database // of an API server; nil if it reaches no member that serves
 	keys    []encryptionKey
+	// viaBalancer is set for an API server that needs its host's etcd balancer.
+	viaBalancer bool
 }
 
 func (p *process) flag(name string) string {
@@ -112,6 +116,9 @@ func commandLine(text string) []string {
 
 func (m *machine) start(name string) {
 	u := m.unitNamed(name)
+	if name == apiServer && m.wantsEtcdBalancer() {
+		m.start(etcdBalancer)
+	}
 	if u.wanted = true; u.process != nil {
 		return
 	}
@@ -173,6 +180,13 @@ func (m *machine) stop(name string) {
 	u := m.unitNamed(name)
 	u.end()
 	u.wanted, u.restarts = false, 0
+	if name == apiServer && slices.Contains(m.settings(etcdBalancer, "PartOf"), name) {
+		m.stop(etcdBalancer)
+	}
+}
+
+func (m *machine) wantsEtcdBalancer() bool {
+	return slices.Contains(m.settings(apiServer, "Wants"), etcdBalancer) && m.files[unitDir+etcdBalancer] != nil
 }
 
 func (m *machine) halt() {

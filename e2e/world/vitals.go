@@ -2,13 +2,10 @@ package world
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-
-	"clusterctl/e2e/history"
 )
 
 // mostJudged is the number of machines up to which every step is judged. The cost grows with the square of that number.
@@ -16,7 +13,7 @@ const mostJudged = 20
 
 type vital struct {
 	name   string
-	unless *regexp.Regexp // see history.Violation
+	unless excuse
 }
 
 // vitals returns what no step of a run may take from the cluster, and whether it holds. One that does not apply is left out.
@@ -40,28 +37,35 @@ func (w *World) vitals() map[vital]bool {
 	}
 	servers = slices.DeleteFunc(servers, func(p *process) bool { return p.storage == nil || p.storage.id != newest.id })
 	if newest.voters() > 2 {
-		out[vital{"the quorum", history.AnnouncesOutage}] = slices.ContainsFunc(w.all(etcd), func(p *process) bool { return p.leader != nil && p.member.db.id == newest.id })
+		out[vital{"the quorum", outage}] = slices.ContainsFunc(w.all(etcd), func(p *process) bool { return p.leader != nil && p.member.db.id == newest.id })
 		if installed > 1 {
-			out[vital{"the last API server", history.AnnouncesOutage}] = len(servers) > 0
+			out[vital{"the last API server", outage}] = len(servers) > 0
 		}
 	}
+	members := slices.DeleteFunc(slices.Clone(servers), func(p *process) bool { return !newest.includes(p.name) })
 	for _, server := range servers {
-		out[vital{"the decryption of Secrets by " + server.name, history.AnnouncesRestore}] = server.decrypts()
+		out[vital{"the decryption of Secrets by " + server.name, never}] = server.decrypts()
+		if slices.Contains(members, server) {
+			out[vital{"the service account tokens on " + server.name, revocation}] = w.acceptsTokens(server, members)
+			for _, proxy := range members {
+				out[vital{"the trust of " + server.name + " in the front proxy of " + proxy.name, never}] = w.trusts(server.now("requestheader-client-ca-file"), proxy.now("proxy-client-cert-file"))
+			}
+		}
 		for _, m := range w.machines {
-			if p, db := m.running(kubelet), server.storage; p != nil && !m.lockedOut && db.manages(m.name) && db.hasPeer(server.name) {
-				out[vital{"the trust between " + m.name + " and " + server.name, history.AnnouncesRestore}] = p.mayUse(server)
+			if p, db := m.running(kubelet), server.storage; p != nil && !m.lockedOut && db.manages(m.name) && db.includes(server.name) {
+				out[vital{"the trust between " + m.name + " and " + server.name, never}] = p.mayUse(server)
 			}
 		}
 		for _, p := range list(server.storage, "pods", "default", podReady) {
-			if m := w.byName[p.Spec.NodeName]; !m.isolated && m.files[podCAs+p.Name] != nil && server.storage.hasPeer(server.name) {
-				out[vital{"the trust of a pod: " + p.Name + " in " + server.name, history.AnnouncesRestore}] = w.trusts(m.files[podCAs+p.Name], server.now("tls-cert-file"))
+			if m := w.byName[p.Spec.NodeName]; !m.isolated && m.files[podCAs+p.Name] != nil && server.storage.includes(server.name) {
+				out[vital{"the trust of a pod: " + p.Name + " in " + server.name, never}] = w.trusts(m.files[podCAs+p.Name], server.now("tls-cert-file"))
 			}
 		}
 	}
-	out[vital{"the version skew", history.AnnouncesRestore}] = w.skewHolds(newest)
+	out[vital{"the version skew", never}] = w.skewHolds(newest)
 	for _, b := range list[*policyv1.PodDisruptionBudget](newest, "poddisruptionbudgets", "default", nil) {
 		s, pods := newest.budget(b)
-		out[vital{"the budget " + b.Name, history.AnnouncesNoDrain}] = s.CurrentHealthy > 0 && s.DesiredHealthy <= count(pods, func(p *corev1.Pod) bool {
+		out[vital{"the budget " + b.Name, noDrain}] = s.CurrentHealthy > 0 && s.DesiredHealthy <= count(pods, func(p *corev1.Pod) bool {
 			m := w.byName[p.Spec.NodeName]
 			return podReady(p) && m.bootAt.IsZero() && m.bootID == p.Status.ContainerStatuses[0].ContainerID
 		})
@@ -69,8 +73,10 @@ func (w *World) vitals() map[vital]bool {
 	return out
 }
 
-func (db *database) hasPeer(name string) bool {
-	return slices.ContainsFunc(db.peers, func(p peer) bool { return p.name == name })
+// includes reports whether a control plane belongs to the cluster. With dedicated etcd, only its Node tells.
+func (db *database) includes(plane string) bool {
+	dedicated := !slices.ContainsFunc(db.peers, func(p peer) bool { return get[*corev1.Node](db, "nodes", "", p.name) != nil })
+	return slices.ContainsFunc(db.peers, func(p peer) bool { return p.name == plane }) || dedicated && db.manages(plane)
 }
 
 // skewHolds reports whether no component is newer than an API server of the cluster that it may connect to.
@@ -79,7 +85,7 @@ func (w *World) skewHolds(db *database) bool {
 		server := plane.unitNamed(apiServer).process
 		for _, m := range w.machines {
 			for _, name := range []string{kubelet, manager, "kube-scheduler.service", "kube-proxy.service"} {
-				if p := m.unitNamed(name).process; p != nil && server != nil && db.hasPeer(plane.name) && minor(p.version()) > minor(server.version()) && slices.Contains(m.balanced(), plane) {
+				if p := m.unitNamed(name).process; p != nil && server != nil && db.includes(plane.name) && minor(p.version()) > minor(server.version()) && slices.Contains(m.balanced(), plane) {
 					return false
 				}
 			}

@@ -39,12 +39,16 @@ type World struct {
 	web, rpc  listener
 	snapshots map[string]*database // by the checksum of their files
 	verified  map[trustQuery]bool
+	keyPairs  map[keyPair]bool
 	managers  map[string]*managedfields.FieldManager
 	serial    int
 	ticked    time.Time
 	faulted   time.Time // the last fault
 
 	changer    *Session // the run that has changed a host last
+	held       map[vital]bool
+	starting   []start
+	signed     map[string]time.Time // when an API server last used each private key for tokens
 	violations []history.Violation
 	usage      Usage
 	entered    time.Duration
@@ -61,6 +65,7 @@ func New(scratch, recorded string) *World {
 	w := &World{
 		scratch: scratch, recorded: recorded, byName: map[string]*machine{}, byAddress: map[netip.Addr]*machine{}, web: make(listener), rpc: make(listener),
 		snapshots: map[string]*database{}, verified: map[trustQuery]bool{}, managers: map[string]*managedfields.FieldManager{},
+		held: map[vital]bool{}, signed: map[string]time.Time{}, keyPairs: map[keyPair]bool{},
 	}
 	web := &http.Server{Handler: http.HandlerFunc(w.serveHTTP), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0), ReadHeaderTimeout: time.Minute}
 	rpc := grpc.NewServer(grpc.ReadBufferSize(0), grpc.WriteBufferSize(1024))
@@ -114,6 +119,7 @@ func (w *World) enter() (leave func()) {
 			m.supervise()
 		}
 		w.settle()
+		w.judgeStarts()
 		w.control()
 	}
 	return w.leave
@@ -143,12 +149,15 @@ func (w *World) Pass(d time.Duration) {
 		<-time.After(d / steps)
 		w.enter()()
 	}
+	defer w.enter()()
+	clear(w.held) // Certificates expire without a step.
 }
 
 // Inflict changes a machine from outside.
 func (w *World) Inflict(fault history.Fault, name string) {
 	defer w.enter()()
 	w.faulted = time.Now()
+	clear(w.held)
 	switch m := w.byName[name]; fault {
 	case history.PowerOff:
 		m.halt()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/history"
+	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 )
 
@@ -50,6 +51,19 @@ func TestDiagnosisOfOneFault(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDiagnosisOfAStoppedEtcdBalancer(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		const unit = "clusterctl-etcd-balancer.service"
+		s.reach(three + " w-1")
+		_, err := s.Console("cp-2").Run(t.Context(), host.Cmd{Args: []string{"systemctl", "stop", unit}})
+		must(t, err)
+		s.diagnose(history.Reconnect, nil, history.Diagnosis{Names: []string{"cp-2", unit}})
+		s.exits(1, "status", unit+" is inactive")
+		s.exits(0, "up --yes", unit+" is not running")
+		s.exits(0, "doctor")
+	})
 }
 
 func TestDiagnosisOfTheOperatorsClock(t *testing.T) {

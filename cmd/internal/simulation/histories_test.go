@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"clusterctl/e2e/history"
@@ -25,9 +26,11 @@ func TestReplay(t *testing.T) {
 	if seed, err := strconv.ParseUint(actions[0], 10, 64); err == nil {
 		actions = history.Generate(seed, length)
 	}
-	simulate(t, machines, func(t *testing.T, s *site) {
+	must(t, history.Validate(actions))
+	simulate(t, history.Machines(actions), func(t *testing.T, s *site) {
 		p := history.Player{Site: s, T: t, Dir: s.dir, Name: "sim", Login: s.login, Versions: versions, Image: "web"}
 		p.Play(actions)
+		t.Log("effects:", p.Effects)
 		t.Log("trace:", strings.Join(p.Trace, " "))
 	})
 }
@@ -61,6 +64,9 @@ func TestHistories(t *testing.T) {
 }
 
 func playSeeds(t *testing.T, first, last uint64) {
+	var mu sync.Mutex
+	var total history.Effects
+	t.Cleanup(func() { t.Log(total.Summary()) })
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -68,6 +74,13 @@ func playSeeds(t *testing.T, first, last uint64) {
 			t.Log(actions)
 			broken, log := play(t, actions)
 			if broken == "" {
+				var e history.Effects
+				_, counts, _ := strings.Cut(log, "effects: ")
+				_, err := fmt.Sscanf(counts, "{%d %d %d %d %d}", &e.Actions, &e.Changed, &e.Refused, &e.Interruptions, &e.Fired)
+				must(t, err)
+				mu.Lock()
+				defer mu.Unlock()
+				total.Add(e)
 				return
 			}
 			actions = history.Shrink(actions, func(part []string) bool {
@@ -99,6 +112,11 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 partition:w-1 months revoke:kubeconfig=0 heal up=0",
 		"found:1 revoke:kubeconfig@8",
 		"found:3 revoke:kubeconfig@6:power-off:cp-1",
+		"found:3 revoke:kubeconfig@6:power-off:cp-1 repair lose-state",
+		"found:5 lose-disk:cp-1 lose-disk:cp-2 replace:cp-2=0",
+		"found:5 lose-disk:cp-1 lose-disk:cp-2 repair@1",
+		"found:1 grow power-off:cp-2 lose-state repair job:certificates=3",
+		"found:3 partition:cp-3 repair",
 		"found:compact upgrade@60 upgrade=0",
 		"found:3 power-off:cp-3 shrink:cp-1=0 lose-disk:cp-1",
 		"found:1 grow@1 lose-state=0",

@@ -38,6 +38,7 @@ type site struct {
 	dir, login    string
 	version, more string                   // of the spec that layOut writes
 	watch         func(change string)      // may be nil
+	beforeStep    func()                   // may be nil
 	slow          map[string]time.Duration // see world.Session
 }
 
@@ -95,6 +96,8 @@ func scenario(t *testing.T, test func(*testing.T, *site)) {
 
 func (s *site) Address(name string) netip.Addr { return s.addresses[name] }
 
+func (s *site) BeforeEachStep(do func()) { s.beforeStep = do }
+
 // output may be written after its command has ended.
 type output struct {
 	mu   sync.Mutex
@@ -126,6 +129,9 @@ func (s *site) Run(dir string, args []string, during *history.Interruption) hist
 	session.Before = func(host, change string) {
 		if s.watch != nil {
 			s.watch(host + ": " + change)
+		}
+		if s.beforeStep != nil && ctx.Err() == nil {
+			s.beforeStep()
 		}
 		switch {
 		case during == nil || steps.Add(1) != int64(during.After):
