@@ -17,7 +17,7 @@ type sketch struct {
 }
 
 func newSketch(l layout, actions []string) *sketch {
-	s := &sketch{layout: l, members: *l.settings.members(), workers: l.workers, faulty: map[string]bool{}}
+	s := &sketch{layout: l, members: *l.members(), workers: l.workers, faulty: map[string]bool{}}
 	for _, action := range actions {
 		s.play(action)
 	}

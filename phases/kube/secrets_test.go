@@ -34,7 +34,7 @@ func TestEverySecretIsWrittenAgain(t *testing.T) {
 	if n != 3 || err == nil {
 		t.Fatalf("%d written, error %v", n, err)
 	}
-	for _, part := range []string{"1 Secrets", "shop/refused: denied by a webhook", "fix these errors, then run the same command again"} {
+	for _, part := range []string{"these Secrets could not be written", "shop/refused: denied by a webhook", "fix these errors, then run the same command again"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("error %v, want %q in it", err, part)
 		}

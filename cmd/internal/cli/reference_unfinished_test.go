@@ -47,7 +47,8 @@ func unfinishedReference(t *testing.T, p *referencePage) {
 		p.row(cells...)
 	}
 	p.row(codes...)
-	p.paragraphs("The refusal of `reboot` during a restore has the code `reboot-restore`. `state recover` saves a rebuilt state before it refuses.",
+	p.paragraphs("The refusal of `reboot` during a restore has the code `reboot-restore`. `state recover` saves a rebuilt state before it refuses.\n"+
+		"`certs rotate` refuses until an unfinished `state recover` has replaced the CAs whose keys are lost.",
 		"## After an interrupted restore",
 		"The hosts overrule the record of a restore:",
 		"- If the previous etcd cluster still has a quorum, the kind is `unapplied-restore`. It blocks no command, and every run that applies the spec abandons it.\n"+
