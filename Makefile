@@ -236,8 +236,13 @@ long: check-test-machine ssh-test-deps base-bundle former-bundle ## Run the long
 COMMIT ?= HEAD
 
 .PHONY: soak
-soak: ssh-test-deps toolchain ## Run the test pool on COMMIT; the results join your next commit. BUDGET=60m and RUN limit the run
+soak: $(if $(and $(value RUN),$(filter HEAD,$(COMMIT))),soak-match) ssh-test-deps toolchain ## Run the test pool on COMMIT; the results join your next commit. BUDGET=60m and RUN limit the run
 	@$(call TAGGED,-commit '$(COMMIT)' $(if $(BUDGET),-budget $(BUDGET)) soak,12h)
+
+# Fails for a mistyped RUN before any package is installed.
+.PHONY: soak-match
+soak-match: toolchain
+	@go run ./e2e/suite -list -run '$(value RUN)' soak >/dev/null
 
 .PHONY: soak-status
 soak-status: toolchain ## Show the last result of each test of the pool, and its age
