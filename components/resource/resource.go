@@ -83,7 +83,7 @@ type Fact struct {
 	TakenOver bool
 	// PodChanges has the fields of a DaemonSet's pod template, or the keys of a ConfigMap, that differ. Spaces separate them.
 	PodChanges string
-	// Hint says how the spec can keep a change that someone else has made to an object.
+	// Hint explains a drift, or says how the spec can keep a change that someone else has made to an object.
 	Hint string
 	// Grant is what a live role binding grants, if the binding differs from the desired one.
 	Grant *Grant

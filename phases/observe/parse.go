@@ -316,6 +316,7 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 	}
 	if c := r.units[want.Companion]; fact.Active && c["UnitFileState"] != "" && (c["ActiveState"] == "inactive" || c["ActiveState"] == "failed") {
 		fact.Drift = want.Companion + " is not running, and starts with this unit"
+		fact.Hint = fact.Drift
 	}
 	start, known := r.paths[invocationPath(name)]
 	stamp := r.paths[stampPath("units", name)]
