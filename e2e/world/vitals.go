@@ -33,6 +33,7 @@ func (w *World) vitals() map[vital]bool {
 		}
 	}
 	if newest == nil {
+		clear(w.signed) // The cluster is gone, and its pods with it.
 		return nil
 	}
 	servers = slices.DeleteFunc(servers, func(p *process) bool { return p.storage == nil || p.storage.id != newest.id })
