@@ -54,9 +54,12 @@ func (r Removal) allowed(c *cluster.Model) error {
 				remedy.Textf("take the new host out of the spec and run \"up\" to remove %s; then add the new host back and run \"up\" again", l.Host.Name))
 		}
 	}
-	if len(missing) > 0 {
-		return remedy.Refuse("this run would remove %s: %s; %s", what, strings.Join(missing, ", "),
-			remedy.Textf("%s; or set spec.allowRemove: [%s]", remedy.Up("to confirm the removal", c.Spec.Path, missing...).Text(), strings.Join(missing, ", ")))
+	if names := strings.Join(missing, ", "); names != "" {
+		confirm := remedy.Textf("%s; or set spec.allowRemove: [%s]", remedy.Up("to confirm the removal", c.Spec.Path, missing...).Text(), names)
+		if c.Etcd.Replacing != "" { // up refuses until a member without data is replaced.
+			confirm = remedy.Textf("to allow this, set spec.allowRemove: [%s]; then run the same command again", names)
+		}
+		return remedy.Refuse("this run would remove %s: %s; %s", what, names, confirm)
 	}
 	unnamed := func(l cluster.Leaver) bool { return !slices.Contains(r.Allow, l.Host.Name) }
 	if r.KeepWorkers && len(c.Spec.Spec.Workers) == 0 && slices.ContainsFunc(c.Leaving, unnamed) {
