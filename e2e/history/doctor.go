@@ -76,6 +76,10 @@ func (p *Player) consenting(words ...string) Result {
 		p.edit(func(s *settings) { s.version = version[1] })
 		r = p.cli(words...)
 	}
+	if strings.Contains(r.Stderr, "to allow this, set spec.allowRemove") {
+		p.edit(func(s *settings) { s.allowRemove = true })
+		r = p.cli(words...)
+	}
 	if strings.Contains(r.Stderr, `"local-volumes" check failed`) {
 		p.edit(func(s *settings) { s.workers = Workers })
 		p.up()

@@ -48,6 +48,7 @@ type settings struct {
 	etcd            []string // nil with stacked etcd
 	version         string
 	maxPods         int
+	allowRemove     bool // the spec consents to the removal of the other members
 	schedulable     bool // the control planes run the tenant
 }
 
@@ -100,9 +101,12 @@ func (p *Player) edit(change func(*settings)) {
 		}
 		return out
 	}
-	etcd := ""
+	more := ""
 	if p.spec.etcd != nil {
-		etcd = "  etcd: {hosts: [" + hosts(p.spec.etcd) + "]}\n"
+		more = "  etcd: {hosts: [" + hosts(p.spec.etcd) + "]}\n"
+	}
+	if p.spec.allowRemove {
+		more += "  allowRemove: [" + strings.Join(without(p.layout.voters, *p.spec.members()...), ", ") + "]\n"
 	}
 	p.must(os.WriteFile(p.path(), fmt.Appendf(nil, `apiVersion: clusterctl/v1alpha1
 kind: Cluster
@@ -113,7 +117,7 @@ spec:
   addons: {metrics: none}
   controlPlane: {schedulable: %t, hosts: [%s]}
   workers: [{name: default, hosts: [%s]}]
-%s`, p.Name, p.spec.version, p.spec.maxPods, p.Login, p.spec.schedulable, hosts(p.spec.planes), hosts(p.spec.workers), etcd), 0o600))
+%s`, p.Name, p.spec.version, p.spec.maxPods, p.Login, p.spec.schedulable, hosts(p.spec.planes), hosts(p.spec.workers), more), 0o600))
 }
 
 // cli runs a command, in which SPEC stands for the spec.

@@ -30,6 +30,7 @@ const (
 	outage
 	noDrain
 	revocation
+	downgrade
 )
 
 var stopsControlPlane = regexp.MustCompile(`^stop (etcd|kube-apiserver)`)
@@ -43,6 +44,8 @@ func (e excuse) pattern(s *step) *regexp.Regexp {
 		return history.AnnouncesRestore
 	case e == noDrain:
 		return history.AnnouncesNoDrain(s.host)
+	case e == downgrade && strings.HasSuffix(s.what, apiServer): // The nodes follow the restored control plane.
+		return history.AnnouncesDowngrade
 	case e == revocation && s.started:
 		return history.AnnouncesRevokedTokens
 	}

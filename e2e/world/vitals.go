@@ -63,7 +63,7 @@ func (w *World) vitals() map[vital]bool {
 			}
 		}
 	}
-	out[vital{"the version skew", never}] = w.skewHolds(newest)
+	out[vital{"the version skew", downgrade}] = w.skewHolds(newest)
 	for _, b := range list[*policyv1.PodDisruptionBudget](newest, "poddisruptionbudgets", "default", nil) {
 		s, pods := newest.budget(b)
 		out[vital{"the budget " + b.Name, noDrain}] = s.CurrentHealthy > 0 && s.DesiredHealthy <= count(pods, func(p *corev1.Pod) bool {
