@@ -62,7 +62,7 @@ func (s rackSite) Run(_ string, args []string, during *history.Interruption) his
 	}
 	if during == nil {
 		r := harness.Command{Args: args, Timeout: time.Hour}.Run(s.t)
-		return history.Result{Code: r.Code, Stdout: r.Stdout, Stderr: r.Stderr}
+		return history.Result{Code: r.Code, Stdout: r.Stdout, Stderr: r.Stderr, WorkDir: harness.Paths.Work}
 	}
 	run := kill.Up{Program: harness.Paths.Program, Command: args[0], Spec: args[1], Args: args[2:]}
 	out, err := run.Run(s.t.Context(), kill.Moment{Steps: during.After}, func(p *os.Process) error {

@@ -143,7 +143,9 @@ func (p *Player) runJob(name string) {
 	p.keepsPause(map[string]string{"certificates": "certs rotate SPEC --yes", "repair": "replace SPEC --unhealthy --yes", "backup": "etcd backup SPEC -o json"}[name])
 	var out struct{ Backups []struct{ Path string } }
 	if json.Unmarshal([]byte(p.last.Stdout), &out) == nil && len(out.Backups) > 0 {
-		p.backup = backup{out.Backups[0].Path, p.written}
+		if p.backup = (backup{out.Backups[0].Path, p.written}); !filepath.IsAbs(p.backup.path) {
+			p.backup.path = filepath.Join(p.last.WorkDir, p.backup.path)
+		}
 		p.checkBackup(p.backup.path)
 	}
 }

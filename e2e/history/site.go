@@ -65,6 +65,7 @@ const Killed = -1
 
 // Result is how a command has ended.
 type Result struct {
+	WorkDir        string // of the command, if it is not the test's; paths in the output can be relative to it
 	Code           int
 	Stdout, Stderr string
 }
