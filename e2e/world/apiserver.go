@@ -1,19 +1,24 @@
 package world
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	apidiscoveryv2 "k8s.io/api/apidiscovery/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	clientdiscovery "k8s.io/client-go/discovery"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/yaml"
 )
@@ -92,7 +97,7 @@ func (at endpoint) serveAPI(to http.ResponseWriter, r *http.Request, body []byte
 	if !encoded {
 		raw = &runtime.Unknown{Raw: encode(out, mediaType)}
 	}
-	to.Header().Set("Content-Type", mediaType)
+	to.Header().Set("Content-Type", cmp.Or(raw.ContentType, mediaType))
 	to.WriteHeader(code)
 	_, _ = to.Write(raw.Raw)
 }
@@ -125,21 +130,30 @@ func (at endpoint) answer(r *http.Request, body []byte) (runtime.Object, error) 
 
 var errNoStorage = errors.New("etcdserver: request timed out")
 
-// discovery has the discovery documents, by path.
+// discovery has the aggregated discovery documents, by path. With the older format, client-go retries each group under
+// a sync.Mutex, and goroutines that wait for one stop the fake clock.
 var discovery = sync.OnceValue(func() map[string]runtime.Object {
-	groups := &metav1.APIGroupList{}
-	out := map[string]runtime.Object{"/api": &metav1.APIVersions{Versions: []string{"v1"}}, "/apis": groups}
-	for gv, resources := range kinds() {
-		all := &metav1.APIResourceList{GroupVersion: gv}
-		for name, kind := range resources {
-			all.APIResources = append(all.APIResources, metav1.APIResource{Name: name, Kind: kind.Kind, Namespaced: !clusterScoped.MatchString(kind.Kind), Verbs: []string{"get", "list", "delete", "patch"}})
+	lists := map[string]*apidiscoveryv2.APIGroupDiscoveryList{"/api": {}, "/apis": {}}
+	for _, gv := range slices.Sorted(maps.Keys(kinds())) {
+		version := apidiscoveryv2.APIVersionDiscovery{Version: "v1", Freshness: apidiscoveryv2.DiscoveryFreshnessCurrent}
+		for name, kind := range kinds()[gv] {
+			scope := apidiscoveryv2.ScopeNamespace
+			if clusterScoped.MatchString(kind.Kind) {
+				scope = apidiscoveryv2.ScopeCluster
+			}
+			version.Resources = append(version.Resources, apidiscoveryv2.APIResourceDiscovery{
+				Resource: name, ResponseKind: new(metav1.GroupVersionKind(kind)), Scope: scope, Verbs: []string{"get", "list", "delete", "patch"},
+			})
 		}
-		if name, _, grouped := strings.Cut(gv, "/"); grouped {
-			only := metav1.GroupVersionForDiscovery{GroupVersion: gv, Version: "v1"}
-			out["/apis/"+gv], groups.Groups = all, append(groups.Groups, metav1.APIGroup{Name: name, Versions: []metav1.GroupVersionForDiscovery{only}, PreferredVersion: only})
-		} else {
-			out["/api/v1"] = all
+		list, group := lists["/apis"], must(schema.ParseGroupVersion(gv)).Group
+		if group == "" {
+			list = lists["/api"]
 		}
+		list.Items = append(list.Items, apidiscoveryv2.APIGroupDiscovery{ObjectMeta: metav1.ObjectMeta{Name: group}, Versions: []apidiscoveryv2.APIVersionDiscovery{version}})
+	}
+	out := map[string]runtime.Object{}
+	for path, list := range lists {
+		out[path] = &runtime.Unknown{Raw: must(json.Marshal(list)), ContentType: clientdiscovery.AcceptV2}
 	}
 	return out
 })
