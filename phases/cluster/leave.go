@@ -19,6 +19,8 @@ type Leaver struct {
 	First bool
 	// AwaitsAPI is set if only the host's dead member goes first, because the run has to repair the API before the node can leave.
 	AwaitsAPI bool
+	// Cleaned is set if an earlier run removed the cluster from the host. Its Node can remain, or return with a restore.
+	Cleaned bool
 }
 
 // SucceededError says that a host which leaves cannot be reached, since its address leads to another one of the cluster.
@@ -93,7 +95,7 @@ type Departure int
 
 const (
 	Early Departure = iota // before others join
-	Gone                   // when others have joined, and before add-ons are waited for: it cannot be reached, and its pods may be dead
+	Gone                   // when others have joined, and before add-ons are waited for: it is unreachable or cleaned, so its pods may be dead
 	Late                   // last: it works until then
 )
 
@@ -104,7 +106,7 @@ func (l Leaver) departure() Departure {
 	switch {
 	case l.First && !l.AwaitsAPI:
 		return Early
-	case l.Away:
+	case l.Away || l.Cleaned:
 		return Gone
 	}
 	return Late

@@ -88,6 +88,7 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 	for i, l := range c.Leaving {
 		m, ok := c.Etcd.Members.Find(l.Host.Name, PeerURL(l.Host))
 		c.Leaving[i].Away = l.Host.SSH.Address == "" || snapshot.Away[l.Host.Name] != nil || c.OnStandby(l.Host.Name)
+		c.Leaving[i].Cleaned = c.Etcd.Members != nil && !ok && snapshot.Facts[resource.Vacant{Host: l.Host.Name}.Key()] == resource.Gone()
 		c.Leaving[i].First = l.First || ok && !m.Alive || c.Hosts[l.Host.Name].Superseded && c.Restore == nil
 		c.Leaving[i].AwaitsAPI = c.Leaving[i].First && !l.First && !c.Hosts[l.Host.Name].Superseded && snapshot.APIError != nil
 	}

@@ -43,7 +43,8 @@ func (r Removal) allowed(c *cluster.Model) error {
 	var missing []string
 	what := "control-plane hosts"
 	for _, l := range c.Leaving {
-		if l.Host.Role != inventory.Worker && !slices.Contains(r.Allow, l.Host.Name) {
+		removed := l.Cleaned && !c.Spec.Spec.Provider.MakesHosts() // Only the state still lists it.
+		if l.Host.Role != inventory.Worker && !removed && !slices.Contains(r.Allow, l.Host.Name) {
 			missing = append(missing, l.Host.Name)
 			if l.Host.Role == inventory.Etcd {
 				what = "control-plane or etcd hosts"
