@@ -87,5 +87,12 @@ func TestGCPAutoscaling(t *testing.T) {
 	if i.converge(t); !granted("dev-burst-1") {
 		t.Error("the role is not bound on the second instance")
 	}
+	_, err = s.call(http.MethodPost, "/projects/my-project/zones/europe-west3-a/instances/dev-burst-2/setIamPolicy", `{"policy": {"etag": "AA=="}}`, nil)
+	if must(t, err); granted("dev-burst-2") {
+		t.Fatal("the test could not delete the binding")
+	}
+	if i.converge(t); !granted("dev-burst-2") {
+		t.Error("up did not repair the deleted binding")
+	}
 	checkGCPRequests(t, s)
 }

@@ -209,7 +209,7 @@ func (k *known) shared() []string {
 	out := k.spot()
 	for _, t := range k.state.Things {
 		s := deletion(t)
-		if t.ID != "" && hostOf(s) == "" && !strings.HasPrefix(t.Type, "pulumi:") {
+		if t.ID != "" && (hostOf(s) == "" || t.Type == k.kind.grant) && !strings.HasPrefix(t.Type, "pulumi:") {
 			out = append(out, t.URN)
 		}
 	}

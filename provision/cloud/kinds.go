@@ -43,6 +43,7 @@ type kind struct {
 	access     spec.CloudAccess
 	createOnly []string // inputs of a machine whose changes the provider does not detect
 	identity   string   // input of a machine by which firewall rules select it; empty: none
+	grant      string   // type of a permission on one machine, which is refreshed like a shared resource; empty: none
 	keyPair    string   // type of the resource that holds the login key; empty: none
 	oidcType   string   // type of the OIDC provider; empty: none
 	oidcName   string   // its output with the name that pods need
@@ -90,7 +91,7 @@ func kindOf(s *spec.Cluster) (kind, error) {
 			name: "GCP", plugin: engine.Plugin{Name: "gcp", Version: gcp.Version},
 			machine: gcp.MachineType, zone: "zone", disk: gcp.DiskType, address: textOf("networkInterfaces", 0, "networkIp"), harmless: gcp.LiveFields(),
 			field: "spec.provider.gcp", access: p.GCP.Access, createOnly: []string{"scheduling.provisioningModel", "guestAccelerators[0].type"}, identity: "serviceAccount.email",
-			permanent: gcp.Permanent, sshSources: gcp.SSHSources, oidcType: gcp.OIDCProviderType, oidcName: "name", existing: gcp.Existing(p.GCP),
+			grant: gcp.InstanceMemberType, permanent: gcp.Permanent, sshSources: gcp.SSHSources, oidcType: gcp.OIDCProviderType, oidcName: "name", existing: gcp.Existing(p.GCP),
 			words: gcp.Words(), sought: gcp.Sought, program: gcp.Program, place: gcp.Place,
 		}, nil
 	case p.VSphere != nil:

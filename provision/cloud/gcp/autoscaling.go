@@ -36,7 +36,8 @@ func (b *builder) grantAutoscaling() (err error) {
 	})
 }
 
-const instanceMemberType = "gcp:compute/instanceIAMMember:InstanceIAMMember"
+// InstanceMemberType is the type of an IAM binding on one instance.
+const InstanceMemberType = "gcp:compute/instanceIAMMember:InstanceIAMMember"
 
 type instanceMemberArgs struct {
 	InstanceName pulumi.StringInput `pulumi:"instanceName"`
@@ -51,6 +52,6 @@ func (b *builder) grantPower(name, zone string, instance, host pulumi.Resource) 
 		return nil
 	}
 	args := instanceMemberArgs{pulumi.String(name), pulumi.String(zone), b.powerRole.Name, b.controlPlanesAccount()}
-	_, err := b.Make(instanceMemberType, name, args, pulumi.Parent(host), pulumi.DependsOn([]pulumi.Resource{instance}))
+	_, err := b.Make(InstanceMemberType, name, args, pulumi.Parent(host), pulumi.DependsOn([]pulumi.Resource{instance}))
 	return err
 }

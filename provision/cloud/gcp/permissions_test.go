@@ -37,7 +37,7 @@ func TestRoleFileIsWhatTheProgramNeeds(t *testing.T) {
 		recordType:         nil, // granted on the zone
 		identityPoolType:   nil, // roles/iam.workloadIdentityPoolAdmin
 		OIDCProviderType:   nil,
-		instanceMemberType: compute("instances", "getIamPolicy", "setIamPolicy"),
+		InstanceMemberType: compute("instances", "getIamPolicy", "setIamPolicy"),
 		networkType:        compute("networks", "create", "delete", "get", "updatePolicy", "use"),
 		subnetworkType:     compute("subnetworks", "create", "delete", "get", "use"),
 		routerType:         compute("routers", "create", "delete", "get"),

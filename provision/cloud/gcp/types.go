@@ -223,7 +223,7 @@ func Words() map[string]string {
 		MachineType: "machine", networkType: "network", subnetworkType: "subnet", routerType: "router", routerNatType: "NAT gateway", firewallType: "firewall rule",
 		accountType: "service account", roleType: "role", memberType: "role's member", accountMemberType: "service account's user", addressType: "public address", healthCheckType: "health check", instanceGroupType: "instance group",
 		backendServiceType: "load balancer's targets", forwardingRuleType: "load balancer", DiskType: "disk", recordType: "DNS record",
-		identityPoolType: "workload identity pool", OIDCProviderType: "OIDC provider", instanceMemberType: "autoscaler's permission",
+		identityPoolType: "workload identity pool", OIDCProviderType: "OIDC provider", InstanceMemberType: "autoscaler's permission",
 	}
 }
 
