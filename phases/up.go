@@ -83,6 +83,9 @@ func apiServerWaves(c *cluster.Model) ([]engine.Wave, error) {
 		}
 		before = append(before, controllers...)
 	}
+	if len(c.EtcdBalancerRemnants) > 0 { // Not in the phase obsolete, which can run before the API servers have restarted.
+		servers = append(servers, engine.Wave{Resources: c.EtcdBalancerRemnants})
+	}
 	return append(before, servers...), err
 }
 

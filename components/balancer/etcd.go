@@ -56,3 +56,12 @@ func ForEtcd(n components.Node, apiServerUnit string) ([]resource.Resource, erro
 	}.On(n).File(n.Host.Name)
 	return []resource.Resource{binary, config, unit}, err
 }
+
+// EtcdAbsent returns the removal of the etcd balancer from a host.
+func EtcdAbsent(host string) []resource.Resource {
+	return []resource.Resource{
+		resource.NoUnit{Host: host, Name: EtcdUnit},
+		resource.NoFile{Host: host, Path: components.UnitDir + "/" + EtcdUnit},
+		resource.NoFile{Host: host, Path: etcdConfigPath},
+	}
+}

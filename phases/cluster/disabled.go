@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/components/autoscaler"
+	"clusterctl/components/balancer"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/optional"
 	"clusterctl/components/resource"
@@ -31,9 +32,19 @@ func Disabled(c *Model) []resource.Resource {
 	return out
 }
 
-// remnants returns the part of Disabled that hosts still have.
-func (c *Model) remnants(facts resource.Facts) []resource.Resource {
-	return slices.DeleteFunc(Disabled(c), func(r resource.Resource) bool {
+// UnusedEtcdBalancers returns the absence of the etcd balancer on the hosts whose API server will not use it.
+func UnusedEtcdBalancers(c *Model) (out []resource.Resource) {
+	for _, h := range c.InScope(c.Inventory.ControlPlanes()) {
+		if !balancer.BalancesEtcd(c.Node(h)) {
+			out = append(out, balancer.EtcdAbsent(h.Name)...)
+		}
+	}
+	return out
+}
+
+// remnants returns the absences that hosts do not satisfy yet.
+func remnants(absences []resource.Resource, facts resource.Facts) []resource.Resource {
+	return slices.DeleteFunc(absences, func(r resource.Resource) bool {
 		fact := facts[r.Key()]
 		return !fact.Exists || fact == resource.Gone()
 	})

@@ -100,6 +100,8 @@ type Model struct {
 	Foreign  []string            // add-ons that another tool installed
 	Obsolete []resource.NoObject // objects that clusterctl created and that are no longer in the spec
 	Remnants []resource.Resource // removes optional components that are no longer in the spec
+	// EtcdBalancerRemnants is the part of UnusedEtcdBalancers that hosts still have.
+	EtcdBalancerRemnants []resource.Resource
 
 	made *made // see Remembering
 }

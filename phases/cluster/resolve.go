@@ -111,7 +111,8 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 func (c *Model) resolveObjects(snapshot Snapshot) {
 	c.Rendered = snapshot.Rendered
 	c.Obsolete = obsolete(snapshot.Facts)
-	c.Remnants = append(c.remnants(snapshot.Facts), c.droppedFiles(snapshot)...)
+	c.Remnants = append(remnants(Disabled(c), snapshot.Facts), c.droppedFiles(snapshot)...)
+	c.EtcdBalancerRemnants = remnants(UnusedEtcdBalancers(c), snapshot.Facts)
 	for _, a := range c.Addons {
 		if a.Yields && slices.ContainsFunc(a.Objects, func(r resource.Resource) bool { return snapshot.Facts[r.Key()].Foreign }) {
 			c.Foreign = append(c.Foreign, a.Title)

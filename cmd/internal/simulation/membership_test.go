@@ -136,6 +136,17 @@ func TestGrowthRestartsOnlyTheAPIServerAndUpdatesBalancersFirst(t *testing.T) {
 	})
 }
 
+func TestShrinkingToOneMemberRemovesTheEtcdBalancer(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1")
+		changes := s.record(`^cp-1: (restart kube-apiserver|(stop|delete|remove|rm) .*etcd-balancer)`)
+		s.reach("cp-1 w-1")
+		if len(*changes) != 4 || (*changes)[0] != "cp-1: restart kube-apiserver.service" {
+			t.Errorf("changes %q, want the API server's restart, then the removal of a unit and two files", *changes)
+		}
+	})
+}
+
 func TestGrowthDuringAnUpgradeKeepsTheVersionSkew(t *testing.T) {
 	scenario(t, func(_ *testing.T, s *site) {
 		s.reach("cp-1 w-1")
