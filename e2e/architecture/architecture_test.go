@@ -128,7 +128,7 @@ var layers = []struct {
 	{"phases/replica", append(below, "phases/backup", "phases/cluster", "phases/etcdapi", "phases/health", "phases/isolation")},
 	{"phases/extract", append(below, "phases/backup", "phases/replica")},
 	{"phases/rehearsal", append(below, "phases/access", "phases/backup", "phases/health", "phases/replica")},
-	{"phases/defrag", append(below, "phases/access", "phases/engine", "phases/etcdapi", "phases/gate")},
+	{"phases/defrag", append(below, "phases/access", "phases/engine", "phases/etcdapi", "phases/gate", "phases/health")},
 	{"phases/reboot", append(below, "phases/cluster", "phases/engine", "phases/health", "phases/standby", "phases/state")},
 	{"phases/rotation", append(below, "phases/access", "phases/cluster", "phases/health", "phases/inputs", "phases/kube", "phases/state")},
 	{"phases/kubeadm", append(below, "phases/cluster", "phases/fileuse", "phases/kube", "phases/observe", "phases/state")},

@@ -134,6 +134,7 @@ func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.S
 	if err := gate.EtcdCanSpare(e, plane)[0].Check(ctx); err != nil { // the others are healthy, and one of them leads
 		return 0, access.At(m.Name, fmt.Errorf("cannot start defragmenting etcd: %w", err))
 	}
+	defer moveClients(ctx, e, m.Name, to)()
 	if err := onMember(ctx, e, m.Name, etcdapi.Defragment); err != nil {
 		return 0, err
 	}

@@ -82,6 +82,9 @@ func (b *balancer) run(ctx context.Context) error {
 		case <-b.reload:
 		case <-ticker.C:
 			if c.EtcdClientFile != "" { // A new member list takes effect when the API server has stopped.
+				if ticker.Reset(lookEvery); b.pool.avoid(avoided(avoidPath)) {
+					ticker.Reset(avoidGap / 4)
+				}
 				b.pool.returnIdle()
 				continue
 			}

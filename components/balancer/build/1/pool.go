@@ -15,6 +15,8 @@ type member struct {
 	lot   int // orders equal backends. It is random, so the nodes spread their load, and each checks only one backend often.
 	conns map[*link]struct{}
 
+	avoided bool // see pool.avoid
+
 	wake    chan struct{} // requests a check
 	checked chan struct{} // closed and replaced after each check
 }
@@ -63,7 +65,7 @@ func (p *pool) candidates() []*member {
 	list := slices.DeleteFunc(slices.Clone(p.members), p.fenced)
 	slices.SortFunc(list, func(a, b *member) int {
 		return cmp.Or(trueFirst(a.passed > 0, b.passed > 0), trueFirst(a.passed > 0 && a.broken.IsZero(), b.passed > 0 && b.broken.IsZero()), trueFirst(!a.evicted, !b.evicted),
-			trueFirst(a.started || a.passed > 0, b.started || b.passed > 0), trueFirst(a.Prefer, b.Prefer), cmp.Compare(a.lot, b.lot))
+			trueFirst(!a.avoided, !b.avoided), trueFirst(a.started || a.passed > 0, b.started || b.passed > 0), trueFirst(a.Prefer, b.Prefer), cmp.Compare(a.lot, b.lot))
 	})
 	return list
 }

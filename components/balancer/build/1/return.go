@@ -16,7 +16,9 @@ const idleAfter = 1500 * time.Millisecond
 func (p *pool) returnIdle() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !slices.ContainsFunc(p.members, func(m *member) bool { return m.Prefer && m.steady() && time.Since(m.last.ended) < idleAfter }) {
+	if !slices.ContainsFunc(p.members, func(m *member) bool {
+		return m.Prefer && !m.avoided && m.steady() && time.Since(m.last.ended) < idleAfter
+	}) {
 		return
 	}
 	for _, m := range p.members {
