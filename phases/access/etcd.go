@@ -154,6 +154,12 @@ func (e *Clients) EtcdOn(name string) (etcdapi.Dial, etcdapi.Credentials, error)
 		return nil, etcdapi.Credentials{}, err
 	}
 	leaf, ok := e.Cluster.Secrets.Leaf(name, pki.APIServerEtcdClient)
+	_, stays := e.Cluster.Inventory.Get(name)
+	for _, plane := range e.Cluster.Inventory.ControlPlanes() {
+		if !ok && !stays { // A recovered state has no certificates for hosts that leave.
+			leaf, ok = e.Cluster.Secrets.Leaf(plane.Name, pki.APIServerEtcdClient)
+		}
+	}
 	if !ok {
 		return nil, etcdapi.Credentials{}, ErrNoEtcdCertificate
 	}

@@ -111,6 +111,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 partition:cp-1 job:repair=0 reboot:w-1=0",
 		"found:3 partition:w-1 months revoke:kubeconfig=0 heal up=0",
 		"found:1 revoke:kubeconfig@8",
+		"found:3 lose-state older-state shrink:cp-1",
 		"found:1 grow shrink:cp-2@5:partition:w-1 heal revoke:state=0",
 		"found:1 grow shrink:cp-2@5:partition:w-1 heal restore=0",
 		"found:3 revoke:kubeconfig@6:power-off:cp-1",
