@@ -82,7 +82,7 @@ func Leaves(ctx context.Context, name string, hosts []inventory.Host, pool *host
 func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 	planes := slices.DeleteFunc(slices.Clone(machines), func(m machine) bool { return !m.hasKeys() })
 	if len(planes) == 0 {
-		return nil, remedy.Refuse("no control-plane host of the spec has the keys of a cluster")
+		return nil, remedy.Refuse("no control-plane host of the spec has the keys of a cluster; %s", remedy.Text("list the cluster's current control-plane hosts in the spec"))
 	}
 	first := planes[0]
 	out := &cluster.Salvage{Identity: first.identity, Adopted: len(first.files[adoption.MarkerPath]) > 0}
@@ -111,6 +111,7 @@ func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 		}
 	}
 	out.Notes = []string{"these parts of the state cannot be recovered: the run history, local backups, encryption keys that only older backups use, and the records of removed hosts and unfinished revocations"}
+	out.Notes = append(out.Notes, string(remedy.Text("keep removed control-plane and etcd hosts off, or erase them; if they were unreachable during a restore, they can return as a second cluster")))
 	if bytes.Count(first.files[components.ServicePubPath], []byte("-----BEGIN")) > 1 {
 		out.Notes = append(out.Notes, "a rotation of the service account key is unfinished; tokens that the previous key signed will stop working")
 	}

@@ -72,3 +72,14 @@ func TestStateRecoveryRefusesThePublishedRecipient(t *testing.T) {
 		}
 	})
 }
+
+func TestStateRecoveryNamesHostsOutsideTheSpec(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1")
+		must(t, os.RemoveAll(s.stateDir()))
+		s.layOut("cp-2")
+		s.exits(3, "state recover --yes", "list the cluster's current control-plane hosts in the spec")
+		s.layOut("cp-1")
+		s.exits(0, "state recover --yes", "keep removed control-plane and etcd hosts off, or erase them; if they were unreachable during a restore, they can return as a second cluster")
+	})
+}
