@@ -2,20 +2,14 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"clusterctl/e2e/sim"
-	"clusterctl/phases/inputs"
-	"clusterctl/phases/state"
-	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshkey"
-	"clusterctl/provision/spec"
-	"clusterctl/provision/static"
 )
 
 // measureHosts runs plan and an up that has nothing to do against hosts that are SSH servers in this
@@ -48,20 +42,13 @@ type simulation struct {
 }
 
 func (b *bench) simulated(ctx context.Context, hosts int) (out simulation, err error) {
-	simulated, err := sim.Listen(ctx, hosts)
+	own := *b // what 1,000 hosts take is a figure of its own
+	simulated, path, err := own.simulate(ctx, hosts)
 	if err != nil {
 		return out, err
 	}
 	defer simulated.Close()
-	path, err := b.simulatedSpec(simulated, hosts)
-	if err != nil {
-		return out, err
-	}
-	if err := b.simulate(ctx, simulated, path); err != nil {
-		return out, err
-	}
-	own := *b // what 1,000 hosts take is a figure of its own
-	own.maxRSS = 0
+	logins := simulated.Logins()
 	if out.plan, err = own.clusterctl(ctx, "plan", path, "--detailed-exitcode"); err != nil {
 		return out, err
 	}
@@ -69,59 +56,42 @@ func (b *bench) simulated(ctx context.Context, hosts int) (out simulation, err e
 		return out, err
 	}
 	out.cpu = own.cpu
-	out.rss, out.sessions, out.logins = own.maxRSS, simulated.MostSessions(), simulated.Logins()
+	out.rss, out.sessions, out.logins = own.maxRSS, simulated.MostSessions(), simulated.Logins()-logins
 	return out, nil
 }
 
-// simulate stores the state of the cluster and has the hosts be what it wants.
-func (b *bench) simulate(ctx context.Context, simulated *sim.Cluster, path string) error {
-	s, err := spec.Load(path)
+// simulate creates a cluster on simulated hosts, and returns its spec. It gives b a cache with their bundle.
+func (b *bench) simulate(ctx context.Context, hosts int) (simulated *sim.Cluster, path string, err error) {
+	dir, err := os.MkdirTemp(b.work, "hosts-")
 	if err != nil {
-		return err
+		return nil, "", err
 	}
-	built, err := b.bundle()
-	if err != nil {
-		return err
-	}
-	inv, err := static.New().Ensure(ctx, s, event.Discard)
-	if err != nil {
-		return err
-	}
-	dir := state.Open(path, s.Metadata.Name)
-	p, err := inputs.Prepare(ctx, inputs.Sources{Spec: s, Inventory: inv, State: dir, Bundle: built, Now: time.Now(), Rand: rand.Reader})
-	if err != nil {
-		return err
-	}
-	if err := p.Save(dir); err != nil {
-		return err
-	}
-	machine, err := sim.Machine(".")
-	if err != nil {
-		return err
-	}
-	return simulated.Become(ctx, p.Cluster, machine)
-}
-
-// simulatedSpec writes a spec of hosts that all are this machine, each on a port of its own.
-func (b *bench) simulatedSpec(simulated *sim.Cluster, hosts int) (string, error) {
-	dir := filepath.Join(b.work, fmt.Sprintf("hosts-%d", hosts))
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		return "", err
-	}
-	key := filepath.Join(dir, "key")
-	if _, err := sshkey.Make(key, "bench"); err != nil {
-		return "", err
-	}
-	var text strings.Builder
-	fmt.Fprintf(&text, "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: sim-%d}\nspec:\n  kubernetes: {version: %s}\n"+
-		"  provider: {ssh: {insecureHostKey: true, keyPath: %q}}\n  network: {podCIDR: 10.128.0.0/9}\n  controlPlane:\n    hosts:\n", hosts, kubernetesVersion, key)
+	var names []string
 	for i := range hosts {
-		if i == 3 {
-			text.WriteString("  workers:\n  - name: default\n    hosts:\n")
-		}
-		// Addresses of a range for benchmarks (RFC 2544).
-		fmt.Fprintf(&text, "    - {name: host-%d, address: 127.0.0.1, port: %d, privateAddress: 198.18.%d.%d}\n", i+1, simulated.Port(i), i/250, i%250+1)
+		names = append(names, fmt.Sprint("host-", i+1))
 	}
-	path := filepath.Join(dir, "cluster.yaml")
-	return path, os.WriteFile(path, []byte(text.String()), 0o644)
+	if simulated, err = sim.Listen(ctx, ".", dir, names...); err != nil {
+		return nil, "", err
+	}
+	b.cache, path = dir, filepath.Join(dir, "cluster.yaml")
+	_, noKey := sshkey.Make(filepath.Join(dir, "key"), "bench")
+	_, noBundle := sim.WriteTinyBundle(filepath.Join(dir, "bundles"), kubernetesVersion, sim.Arch)
+	err = errors.Join(noKey, noBundle, os.WriteFile(path, fmt.Appendf(nil, `apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: sim}
+spec:
+  kubernetes: {version: %s}
+  provider: {ssh: {insecureHostKey: true, user: root, keyPath: key}}
+  network: {podCIDR: 10.128.0.0/9}
+  addons: {metrics: none}
+  controlPlane: {hosts: %s}
+  workers: [{name: default, hosts: %s}]
+`, kubernetesVersion, simulated.Hosts(names[:3]...), simulated.Hosts(names[3:]...)), 0o600))
+	if err == nil {
+		_, err = b.clusterctl(ctx, "up", path, "--yes")
+	}
+	if b.maxRSS = 0; err != nil {
+		simulated.Close()
+	}
+	return simulated, path, err
 }

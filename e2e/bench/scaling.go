@@ -3,10 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
-
-	"clusterctl/e2e/sim"
 )
 
 // measureScaling compares plan for 100 and 1,000 simulated hosts.
@@ -30,20 +26,12 @@ func measureScaling(ctx context.Context, b *bench) ([]row, error) {
 }
 
 func (b *bench) simulatedPlans(ctx context.Context, hosts int) (samples, error) {
-	simulated, err := sim.Listen(ctx, hosts)
+	out, own := samples{}, *b
+	simulated, path, err := own.simulate(ctx, hosts)
 	if err != nil {
 		return nil, err
 	}
 	defer simulated.Close()
-	path, err := b.simulatedSpec(simulated, hosts)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = os.RemoveAll(filepath.Dir(path)) }()
-	if err := b.simulate(ctx, simulated, path); err != nil {
-		return nil, err
-	}
-	out, own := samples{}, *b
 	for range b.runs {
 		own.maxRSS = 0
 		if err := own.timed(ctx, out, "time", "plan", path, "--detailed-exitcode"); err != nil {

@@ -2,10 +2,8 @@ package history
 
 import (
 	"encoding/json"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 )
@@ -68,6 +66,11 @@ func (p *Player) events(arg string) map[string]func() {
 		string(LoseLogin): func() { p.inflict(LoseLogin, arg) },
 		string(Partition): func() { p.inflict(Partition, arg) },
 		string(LoseDisk):  func() { p.loseDisk(arg) },
+		string(Destroy):   func() { p.destroy(arg) },
+		"restart":         func() { p.restart(arg) },
+		"delete":          func() { p.deleteObject(arg) },
+		"break-network":   func() { p.breakNetwork(arg) },
+		"move":            func() { p.move(arg) },
 		"heal":            p.heal,
 		"months":          func() { p.changes++; p.Pass(100 * 24 * time.Hour) },
 		"older-state":     func() { p.changes++; p.must(Copy(state, p.Dir+".older")) },
@@ -81,10 +84,16 @@ func (p *Player) events(arg string) map[string]func() {
 		},
 		"lose-state": func() {
 			p.changes++
-			p.must(Copy(p.Dir+".lost", state))
+			if _, err := os.Stat(state); err == nil { // Otherwise, an earlier recovery has failed.
+				p.must(Copy(p.Dir+".lost", state))
+			}
 			p.must(os.RemoveAll(state))
 			if r := p.cli("state recover SPEC --yes"); r.Code == 3 && !strings.Contains(r.Stderr, "the state is saved") { // The operator has to find a copy.
 				p.must(Copy(state, p.Dir+".lost"))
+			} else if strings.Contains(r.Stdout+r.Stderr, "keep removed control-plane and etcd hosts off") {
+				for _, name := range without(p.layout.voters, *p.spec.members()...) {
+					p.destroyed[name] = p.faults[name] == PowerOff
+				}
 			}
 		},
 		"lose-majority": func() {
@@ -147,32 +156,5 @@ func (p *Player) runJob(name string) {
 			p.backup.path = filepath.Join(p.last.WorkDir, p.backup.path)
 		}
 		p.checkBackup(p.backup.path)
-	}
-}
-
-var ends = map[Fault]Fault{PowerOff: PowerOn, LoseLogin: RegainLogin, Partition: Reconnect}
-
-func (p *Player) inflict(f Fault, name string) {
-	if p.faults[name] == "" {
-		p.faults[name] = f
-		p.changes++
-		p.Inflict(f, name)
-	}
-}
-
-func (p *Player) heal() {
-	for _, name := range slices.Sorted(maps.Keys(p.faults)) {
-		p.Inflict(ends[p.faults[name]], name)
-		delete(p.faults, name)
-		p.changes++
-	}
-	p.Pass(30 * time.Second)
-}
-
-func (p *Player) loseDisk(name string) {
-	if p.faults[name] == "" {
-		p.changes++
-		p.Inflict(LoseDisk, name)
-		p.Pass(10 * time.Second)
 	}
 }

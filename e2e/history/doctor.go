@@ -80,6 +80,10 @@ func (p *Player) consenting(words ...string) Result {
 		p.edit(func(s *settings) { s.allowRemove = true })
 		r = p.cli(words...)
 	}
+	if strings.Contains(r.Stderr, "list the cluster's current control-plane hosts") {
+		p.edit(func(s *settings) { *s.members() = slices.Clone(p.layout.voters) })
+		r = p.cli(words...)
+	}
 	if strings.Contains(r.Stderr, `"local-volumes" check failed`) {
 		p.edit(func(s *settings) { s.workers = Workers })
 		p.up()
@@ -110,6 +114,8 @@ func (p *Player) repair() {
 // converge requires that doctor's steps reach one healthy cluster in two rounds, and that the spec can then be applied.
 func (p *Player) converge() {
 	p.T.Log("the faults stop")
+	p.converging = true
+	p.recreateDestroyed()
 	p.heal()
 	for round := 0; ; round++ {
 		steps, healthy := p.doctor()

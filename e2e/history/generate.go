@@ -12,7 +12,7 @@ import (
 // command is killed, or another action happens. An action that does not apply does nothing, so any part of a history is one.
 
 // failedHost matches a fault of a worker, which an operator is likely to act on next.
-var failedHost = regexp.MustCompile(`(?:lose-login|power-off|partition):(w-.)$`)
+var failedHost = regexp.MustCompile(`(?:lose-login|power-off|destroy|partition):(w-.)$`)
 
 // Generate returns the history of a seed. Each history uses only some kinds of actions, which makes their meetings likely
 // (Groce et al., "Swarm Testing").
@@ -45,11 +45,14 @@ func Generate(seed uint64, length int) []string {
 		func() string { return command("repair") },
 	}
 	events := []func() string{
-		func() string { return pick("power-off:"+machine(), "power-off:"+plane(), "heal") },
+		func() string { return pick("power-off:"+machine(), "power-off:"+plane(), "destroy:"+machine(), "heal") },
 		func() string { return pick("lose-majority:"+plane(), "hourly-backup", "repair") },
 		func() string { return "lose-disk:" + plane() },
 		func() string { return pick("lose-login:"+machine(), "lose-login:w-2", "partition:"+machine(), "heal") },
 		func() string { return pick("older-state", "older-spec", "lose-state", "months") },
+		func() string {
+			return pick("restart:"+pick(nodeUnits...)+":"+pick(l.planes...), "delete:"+pick(dnsObjects...), "delete:"+pick(slices.Concat(l.planes, Workers)...))
+		},
 	}
 	var chosen []func() string
 	for _, kinds := range [][]func() string{commands, events} {

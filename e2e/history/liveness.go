@@ -12,7 +12,7 @@ const noticeTime = time.Minute
 
 // keepSettled are the actions after which nothing is unfinished, outdated or lost, if they succeed without an interruption.
 var keepSettled = []string{"found", "up", "grow", "add", "configure", "shrink", "remove", "job", "revoke", "reboot", "replace", "hourly-backup",
-	string(PowerOff), string(LoseLogin), string(Partition), "heal"}
+	string(PowerOff), string(LoseLogin), string(Partition), string(Destroy), "heal"}
 
 // toleratedFault returns the one faulty host of an otherwise settled cluster that has a quorum without it, or "".
 func (p *Player) toleratedFault() string {

@@ -3,6 +3,7 @@ package history
 import (
 	"crypto/tls"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,7 +30,10 @@ type Player struct {
 
 	layout        layout
 	spec, earlier settings
-	faults        map[string]Fault // that last, by machine
+	faults        map[string]Fault      // that last, by machine
+	destroyed     map[string]bool       // machines that are off for good
+	private       map[string]netip.Addr // the node addresses of moved workers
+	converging    bool                  // see recreateDestroyed
 	during        *Interruption
 	last          Result
 	rotating      []string // the flags of the last rotation
@@ -55,7 +59,7 @@ type settings struct {
 // Play fails the test with a message that starts with "invariant: " when one is broken.
 func (p *Player) Play(actions []string) {
 	p.must(Validate(actions))
-	p.faults, p.layout = map[string]Fault{}, layoutOf(actions)
+	p.faults, p.destroyed, p.private, p.layout = map[string]Fault{}, map[string]bool{}, map[string]netip.Addr{}, layoutOf(actions)
 	p.BeforeEachStep(p.beforeStep)
 	for _, action := range actions {
 		p.T.Logf("action %s", action)
@@ -95,9 +99,14 @@ func (p *Player) path() string { return filepath.Join(p.Dir, "cluster.yaml") }
 func (p *Player) edit(change func(*settings)) {
 	p.earlier = p.spec
 	change(&p.spec)
+	p.recreateDestroyed()
 	hosts := func(names []string) (out string) {
 		for _, name := range names {
-			out += fmt.Sprintf("{name: %s, address: %s}, ", name, p.Address(name))
+			private := ""
+			if address, moved := p.private[name]; moved {
+				private = ", privateAddress: " + address.String()
+			}
+			out += fmt.Sprintf("{name: %s, address: %s%s}, ", name, p.Address(name), private)
 		}
 		return out
 	}

@@ -28,6 +28,8 @@ type Fault string
 const (
 	PowerOff    Fault = "power-off"
 	PowerOn     Fault = "power-on"
+	Destroy     Fault = "destroy"   // The machine and its disks are gone.
+	Recreate    Fault = "recreate"  // An empty machine takes the name and the address of a destroyed one.
 	LoseDisk    Fault = "lose-disk" // The machine boots with an empty etcd disk.
 	LoseLogin   Fault = "lose-login"
 	RegainLogin Fault = "regain-login"

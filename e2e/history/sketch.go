@@ -1,6 +1,7 @@
 package history
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -10,6 +11,7 @@ type sketch struct {
 	layout
 	members, workers []string
 	faulty           map[string]bool
+	destroyed        string
 	upgraded, edited bool
 	rotating         bool
 	unfinished       bool   // an operation has not ended, or a disk or the current state is lost
@@ -47,10 +49,14 @@ func (s *sketch) applies(action string) bool {
 		return !s.upgraded && (arg == "" || s.has(arg))
 	case "reboot", "replace":
 		return s.has(arg)
+	case string(Destroy):
+		return s.has(arg) && len(s.faulty) == 0 && (len(s.members) > 1 || slices.Contains(Workers, arg))
+	case "delete":
+		return s.has(arg) || slices.Contains(dnsObjects, arg)
 	case string(PowerOff), string(LoseLogin), string(Partition), string(LoseDisk):
 		return s.has(arg) && !s.faulty[arg]
 	case "heal":
-		return len(s.faulty) > 0
+		return len(s.faulty) > 1 || len(s.faulty) == 1 && !s.faulty[s.destroyed]
 	case "finish-rotation", "undo-rotation":
 		return s.rotating
 	case "older-spec":
@@ -92,7 +98,11 @@ func (s *sketch) play(action string) {
 			s.faulty[lost] = true
 		}
 	case "heal":
-		clear(s.faulty)
+		maps.DeleteFunc(s.faulty, func(name string, _ bool) bool { return name != s.destroyed })
+	case string(Destroy):
+		s.faulty[arg], s.destroyed = true, arg
+	case "delete":
+		s.unfinished = true
 	case string(LoseDisk), "older-state":
 		s.unfinished, s.lost = true, name
 	case "repair":

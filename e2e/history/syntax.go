@@ -11,7 +11,9 @@ const syntax = `  grow|add(:WORKER)?|shrink:MEMBER|remove:WORKER
   up|configure|upgrade(:HOST)?
   job:(certificates|repair|backup)|hourly-backup|restore|repair
   rotate:(etcd|cluster|front-proxy|service-account-key|encryption-key)|(finish|undo)-rotation|revoke:(kubeconfig|state)
-  (reboot|replace|power-off|lose-login|partition):HOST|heal
+  (reboot|replace|power-off|destroy|lose-login|partition):HOST|heal
+  restart:(kubelet|flanneld|containerd|kube-proxy|clusterctl-balancer):HOST|delete:(HOST|dns-(deployment|service|config|account))
+  break-network:(routes|neighbors|link|bridge|subnet|rules):HOST|move:WORKER
   (lose-disk|lose-majority):MEMBER
   older-state|older-spec|lose-state|second-operator|months`
 
@@ -20,7 +22,8 @@ or found:etcd for three with three etcd hosts, followed by:
 ` + syntax + `
 HOST is any machine, MEMBER one with etcd (cp-N or etcd-N), and WORKER w-1 or w-2; upgrade pauses after it, and shrink and lose-majority spare it
 ACTION@N kills the command at step N, and ACTION@N:OTHER lets another action happen there
-repair follows doctor's steps, and heal ends the faults`
+repair follows doctor's steps, and heal ends the faults, except that a destroyed machine never returns
+delete removes a host's Node or a part of cluster DNS; break-network and move need real hosts`
 
 // Validate returns an error with the syntax if a history has a mistake.
 func Validate(actions []string) error {

@@ -1,157 +1,152 @@
-// Package sim plays a cluster that is as it should be: an SSH server for each host, which answers the
-// probe as a host where everything is in place does, and behind them one API server and etcd's status.
-// It is for measuring how the program does with many hosts. Nothing on the way is omitted: logins,
-// sessions, the probe's answer, forwarded connections, TLS.
+// Package sim puts SSH servers in front of the machines of package world, and writes bundles for them. A test or a
+// benchmark then uses the real transport: logins, sessions, uploads and forwarded connections.
 package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"strconv"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/crypto/ssh"
 
-	"clusterctl/components"
-	"clusterctl/phases"
-	"clusterctl/phases/cluster"
-	"clusterctl/phases/engine"
-	"clusterctl/phases/observe"
-	"clusterctl/provision/host"
+	"clusterctl/e2e/world"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 )
 
-// Cluster is the servers of one cluster.
-type Cluster struct {
-	servers []*hosttest.Server
-	back    *backend
+// Arch is the architecture of the machines' bundles.
+const Arch = "arm64"
 
-	mu      sync.Mutex
-	answers []string       // by host; empty before Become
-	locked  []bool         // by host
-	done    []string       // operations
-	fault   func()         // see Break
-	busy    map[int]string // what stays on a host, by its number, when the cluster is taken off it
-	files   map[hostFile][]byte
-	reads   int // see Reads
+// Cluster is a world whose machines accept every SSH login on 127.0.0.1.
+type Cluster struct {
+	*world.World
+	session *world.Session
+	servers map[string]*hosttest.Server
+	entries map[string]string
+
+	mu       sync.Mutex
+	done     []string
+	commands map[string]int
+	fault    func()
+	silent   string
 }
 
-// Listen starts a server for each of n hosts, which let everybody in. They have one key, made once:
-// keys are not what is measured.
-func Listen(ctx context.Context, n int) (*Cluster, error) {
+// Machine returns the recorded probe of a fresh host. root is the checkout.
+func Machine(root string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(root, "phases/observe/testdata/debian12-container.probe"))
+	return string(text), err
+}
+
+// Listen boots a machine for each name. root is the checkout, and scratch an empty directory.
+func Listen(ctx context.Context, root, scratch string, names ...string) (*Cluster, error) {
+	recorded, err := Machine(root)
+	if err != nil {
+		return nil, err
+	}
 	key, err := hosttest.NewKey()
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{answers: make([]string, n), locked: make([]bool, n), files: map[hostFile][]byte{}}
-	for i := range n {
-		s, err := hosttest.Serve(ctx, hosttest.ServerOptions{
-			HostKeys: []ssh.Signer{key},
-			Exec:     func(s hosttest.Session) int { return c.exec(i, s) },
-			Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
-				return c.dial(ctx, i, network, addr)
-			},
-		})
+	w := world.New(scratch, recorded)
+	c := &Cluster{World: w, session: w.Connect(), servers: map[string]*hosttest.Server{}, entries: map[string]string{}, commands: map[string]int{}}
+	c.session.Before = func(host, change string) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.done = append(c.done, host+": "+change)
+	}
+	for _, name := range names {
+		address := w.Add(name)
+		machine := c.session.Open(inventory.Host{Address: address})
+		server, err := hosttest.Serve(ctx, hosttest.ServerOptions{HostKeys: []ssh.Signer{key}, Dial: machine.Dial, Exec: func(s hosttest.Session) int { return c.exec(machine, s) }})
 		if err != nil {
 			c.Close()
 			return nil, err
 		}
-		c.servers = append(c.servers, s)
+		c.servers[name] = server
+		c.entries[name] = fmt.Sprintf("{name: %s, address: 127.0.0.1, port: %d, privateAddress: %s}", name, server.Addr().Port, address)
 	}
 	return c, nil
 }
 
-// Port is where the server of host i listens, on 127.0.0.1.
-func (c *Cluster) Port(i int) int { return c.servers[i].Addr().Port }
+// Hosts returns the YAML list of some machines, for a spec.
+func (c *Cluster) Hosts(names ...string) string {
+	var entries []string
+	for _, name := range names {
+		entries = append(entries, c.entries[name])
+	}
+	return "[" + strings.Join(entries, ", ") + "]"
+}
 
-// MostSessions is how many sessions were open at the same moment on the host that had most.
-func (c *Cluster) MostSessions() int {
-	most := 0
+// MostSessions returns the highest number of sessions that one machine has had at a time.
+func (c *Cluster) MostSessions() (most int) {
 	for _, s := range c.servers {
 		most = max(most, s.MostSessions())
 	}
 	return most
 }
 
-// Logins is how many connections were made in all.
-func (c *Cluster) Logins() int {
-	n := 0
+// Logins returns the number of connections to all machines.
+func (c *Cluster) Logins() (n int) {
 	for _, s := range c.servers {
 		n += s.Logins()
 	}
 	return n
 }
 
-// Close ends all servers.
+// Done returns the changes of hosts, etcd members and API objects since Forget, each as "HOST: CHANGE".
+func (c *Cluster) Done() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.done)
+}
+
+// Runs returns how often the machines have run a script since Forget.
+func (c *Cluster) Runs(script string) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.commands[script]
+}
+
+// Forget resets Done and Runs.
+func (c *Cluster) Forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.done = nil
+	clear(c.commands)
+}
+
+// Break makes every later change of a host call fault, and then fail.
+func (c *Cluster) Break(fault func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.fault = fault
+}
+
+// Silence makes a script succeed without any output or effect.
+func (c *Cluster) Silence(script string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.silent = script
+}
+
+// SetSysctl changes a kernel setting of a machine.
+func (c *Cluster) SetSysctl(name, key, value string) {
+	c.Write(name, "/proc/sys/"+strings.ReplaceAll(key, ".", "/"), value, 0)
+}
+
+// Stop ends the SSH server of a machine, which keeps running.
+func (c *Cluster) Stop(name string) { c.servers[name].Close() }
+
+// Close ends all SSH servers.
 func (c *Cluster) Close() {
-	if c.back != nil {
-		c.back.close()
-	}
+	c.session.Cut()
 	var all sync.WaitGroup
 	for _, s := range c.servers {
 		all.Go(s.Close)
 	}
 	all.Wait()
-}
-
-// Become makes the hosts what the cluster value wants of them; machine is the answer to the probe of a
-// machine that has nothing of ours yet. The order of the inventory is that of Listen.
-func (c *Cluster) Become(ctx context.Context, desired *cluster.Model, machine string) error {
-	// What components want follows from what hosts report: all report the same.
-	bare := plainAnswer(machine, desired.Inventory.Hosts[0])
-	report, err := readReport(ctx, desired.Inventory.Hosts[0], bare)
-	if err != nil {
-		return err
-	}
-	reports := map[string]observe.Report{}
-	for _, h := range desired.Inventory.Hosts {
-		reports[h.Name] = report
-	}
-	model, err := cluster.Provisional(desired.Desired, cluster.Snapshot{Reports: reports}, desired.Request)
-	if err != nil {
-		return err
-	}
-	wants, err := engine.Wants(model, phases.Up())
-	if err != nil {
-		return err
-	}
-	byHost, objects := split(wants)
-	c.mu.Lock()
-	for i, h := range desired.Inventory.Hosts {
-		c.answers[i] = answer(machine, h, byHost[h.Name])
-		c.keepFiles(i, byHost[h.Name])
-	}
-	c.mu.Unlock()
-	c.back, err = newBackend(model, objects)
-	return err
-}
-
-// readReport has the program's own code read an answer.
-func readReport(ctx context.Context, h inventory.Host, text string) (observe.Report, error) {
-	f := hosttest.NewFake(h.Name)
-	f.Handle(func(_ context.Context, c host.Cmd) (host.Result, error) {
-		return host.Result{Stdout: []byte(now(text))}, nil
-	}, "sh")
-	_, report, err := observe.Host(ctx, f, nil, true)
-	return report, err
-}
-
-var errNobody = errors.New("nobody listens")
-
-func (c *Cluster) dial(ctx context.Context, i int, network, addr string) (net.Conn, error) {
-	_, port, err := net.SplitHostPort(addr)
-	if err != nil || c.back == nil {
-		return nil, errNobody
-	}
-	target, ok := c.back.ports[port]
-	if i < len(c.back.members) && port == strconv.Itoa(components.EtcdClientPort) {
-		target, ok = c.back.members[i], true
-	}
-	if !ok {
-		return nil, fmt.Errorf("%s on host %d: %w", addr, i+1, errNobody)
-	}
-	return (&net.Dialer{}).DialContext(ctx, network, target)
 }

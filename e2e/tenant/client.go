@@ -33,20 +33,13 @@ type Client struct {
 func NewClient(nodes []netip.Addr) *Client {
 	c := &Client{transport: &http.Transport{DisableKeepAlives: true}, nodes: nodes}
 	c.Writer = NewWriter(func(ctx context.Context, n int) error {
-		_, err := c.call(ctx, writeTimeout, nodePort, "kv/put", request{keyValue: keyValue{Key: keyOf(n), Value: keyOf(n)}})
+		_, err := c.call(ctx, writeTimeout, nodePort, "kv/put", keyValue{Key: keyOf(n), Value: keyOf(n)})
 		return err
 	})
 	return c
 }
 
 func keyOf(n int) []byte { return fmt.Appendf(nil, "write/%d", n) }
-
-// SetNodes replaces the addresses of the nodes.
-func (c *Client) SetNodes(nodes []netip.Addr) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.nodes = nodes
-}
 
 // keyValue is a part of several messages of etcd's JSON API.
 type keyValue struct {
@@ -55,17 +48,8 @@ type keyValue struct {
 	RangeEnd []byte `json:"range_end,omitempty"`
 }
 
-type request struct {
-	keyValue
-	TargetID string `json:"targetID,omitempty"`
-}
-
 type response struct {
-	Header struct {
-		MemberID string `json:"member_id"`
-	} `json:"header"`
-	Leader string     `json:"leader"`
-	KVs    []keyValue `json:"kvs"`
+	KVs []keyValue `json:"kvs"`
 }
 
 // Lost returns how many of all acknowledged writes are missing on at least one member. It fails unless every member
@@ -74,7 +58,7 @@ func (c *Client) Lost(ctx context.Context) (int, error) {
 	want := c.Acknowledged()
 	copies := map[string]int{}
 	for member := range Replicas {
-		all, err := c.call(ctx, readTimeout, memberPort(member), "kv/range", request{keyValue: keyValue{Key: []byte("write/"), RangeEnd: []byte("write0")}})
+		all, err := c.call(ctx, readTimeout, memberPort(member), "kv/range", keyValue{Key: []byte("write/"), RangeEnd: []byte("write0")})
 		if err != nil {
 			return 0, fmt.Errorf("cannot read from tenant-%d: %w", member, err)
 		}
@@ -89,7 +73,7 @@ func (c *Client) Lost(ctx context.Context) (int, error) {
 
 func memberPort(member int) uint16 { return nodePort + 1 + uint16(member) }
 
-func (c *Client) call(ctx context.Context, timeout time.Duration, port uint16, method string, in request) (response, error) {
+func (c *Client) call(ctx context.Context, timeout time.Duration, port uint16, method string, in keyValue) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.mu.Lock()
@@ -105,7 +89,7 @@ func (c *Client) call(ctx context.Context, timeout time.Duration, port uint16, m
 	return out, err
 }
 
-func (c *Client) post(ctx context.Context, url string, in request) (out response, err error) {
+func (c *Client) post(ctx context.Context, url string, in keyValue) (out response, err error) {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return out, err

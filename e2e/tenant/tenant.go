@@ -33,9 +33,8 @@ var chart embed.FS
 
 // Values configure the tenant's chart.
 type Values struct {
-	Nodes    [Replicas]string // a node has one volume for each time that it is listed
-	Dir      string           // of the first volume on each node; further ones append "-INDEX"
-	Revision int              // a change restarts the pods one at a time
+	Nodes [Replicas]string // a node has one volume for each time that it is listed
+	Dir   string           // of the first volume on each node; further ones append "-INDEX"
 }
 
 // Release returns the entry for spec.addons.charts.
@@ -44,8 +43,8 @@ func (v Values) Release() string {
 }
 
 func (v Values) yaml() string {
-	return fmt.Sprintf("{nodes: [%s], dir: %s, revision: %d, image: '%s', nodePort: %d}",
-		strings.Join(v.Nodes[:], ", "), v.Dir, v.Revision, reference, nodePort)
+	return fmt.Sprintf("{nodes: [%s], dir: %s, image: '%s', nodePort: %d}",
+		strings.Join(v.Nodes[:], ", "), v.Dir, reference, nodePort)
 }
 
 // Prepare copies the chart into the directory of a spec, and calls PrepareNodes.

@@ -111,6 +111,9 @@ func (at endpoint) answer(r *http.Request, body []byte) (runtime.Object, error) 
 		return literal("ok"), nil
 	case !healthCheck && !at.trusts(at.now("client-ca-file"), nil, r.TLS.PeerCertificates...):
 		return nil, apierrors.NewUnauthorized("Unauthorized")
+	case at.conditions.Failures[path] > 0:
+		at.conditions.Failures[path]--
+		return nil, errNoStorage
 	case path == "/version":
 		return literal(fmt.Sprintf(`{"major": "1", "minor": %q, "gitVersion": %q}`, strings.Split(at.version(), ".")[1], at.version())), nil
 	case path == "/metrics":

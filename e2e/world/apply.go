@@ -40,7 +40,7 @@ func (c *command) apply() error {
 
 func (c *command) awaitStart(name, digest string) error {
 	for u, began := c.units[name], time.Now(); u.state() != "active" || c.running(name) == nil; {
-		c.outside(func() { <-time.After(tick) })
+		c.outside(func() { <-time.After(c.Tick) })
 		if err := cmp.Or(c.ctx.Err(), c.reachable()); err != nil {
 			return err
 		}
@@ -156,6 +156,10 @@ func (m *machine) operateRollback(verb, name, arg string) {
 
 // remove takes the cluster off a host.
 func (c *command) remove() error {
+	if c.busy != "" {
+		c.printf("left\t%s\nclean", c.busy)
+		return nil
+	}
 	for name := range c.units {
 		c.stop(name)
 	}

@@ -75,7 +75,7 @@ func (c *command) readers() map[string]func() {
 		"contents":     func() { each(c.lines(), "%s\x00") },
 		"hash":         func() { c.checksums(c.args) },
 		"etcd-drill":   c.drill,
-		"uname":        func() { c.printf("aarch64") },
+		"uname":        func() { c.printf("%s", c.arch) },
 		"gateway":      func() { c.printf("%s", c.address) },
 		"name-servers": func() { c.printf("nameserver %s", c.address) },
 		"journalctl":   func() { c.printf("%s", c.unitNamed(strings.TrimSuffix(c.args[1], ".service")+".service").failure) },
@@ -108,11 +108,17 @@ func (c *command) actions() map[string]func() error {
 	}
 }
 
-// systemctl stops a unit or starts the backup. Only a test's console runs it.
+// systemctl stops or restarts a unit, or starts the backup. Only a test's console runs it.
 func (c *command) systemctl() error {
-	if c.args[0] == "stop" {
-		c.stop(c.args[1])
-	} else {
+	switch name := c.args[1]; c.args[0] {
+	case "stop":
+		c.stop(name)
+	case "try-restart":
+		if c.unitNamed(name).wanted {
+			c.stop(name)
+			c.start(name)
+		}
+	default:
 		c.backUp()
 	}
 	return exitUnless(c.session.console, 1)

@@ -44,7 +44,7 @@ func serve[T any](ctx context.Context, quorum bool, handle func(call) (*T, error
 	at := from.LocalAddr.(endpoint)
 	defer at.enter()()
 	for quorum && at.leader == nil && ctx.Err() == nil {
-		at.outside(func() { <-time.After(tick) })
+		at.outside(func() { <-time.After(at.Tick) })
 	}
 	db := at.member.db
 	if err := cmp.Or(ctx.Err(), at.alive.Err()); err != nil {
@@ -76,7 +76,10 @@ func reconfigure[T any](ctx context.Context, change func(db *database, connected
 func (etcdServer) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	return serve(ctx, false, func(c call) (*pb.StatusResponse, error) {
 		out := &pb.StatusResponse{Header: c.header, Version: c.version()[1:], RaftIndex: c.db.index, RaftAppliedIndex: c.db.index, Leader: c.db.leader,
-			DbSize: 1 << 20, DbSizeInUse: 1 << 20, DbSizeQuota: 1 << 33, IsLearner: !c.db.votes(c.member.id)}
+			DbSize: cmp.Or(c.conditions.EtcdBytes, 1<<20), DbSizeInUse: 1 << 20, DbSizeQuota: 1 << 33, IsLearner: !c.db.votes(c.member.id)}
+		if c.conditions.EtcdFull {
+			out.Errors = []string{fmt.Sprintf("memberID:%d alarm:NOSPACE ", c.member.id)}
+		}
 		if c.leader == nil {
 			out.Leader, out.Errors = 0, []string{rpctypes.ErrNoLeader.Error()}
 		}
@@ -198,6 +201,9 @@ func (etcdServer) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 
 func (etcdServer) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_SnapshotServer) error {
 	out, err := serve(to.Context(), false, func(c call) (*pb.SnapshotResponse, error) {
+		if c.conditions.NoSnapshots {
+			return nil, rpctypes.ErrGRPCCorrupt
+		}
 		return &pb.SnapshotResponse{Blob: []byte(withChecksum(c.dump(c.db))), Version: c.db.storageVersion}, nil
 	})
 	if err != nil {

@@ -35,7 +35,8 @@ type file struct {
 
 type machine struct {
 	*World
-	name            string
+	id              int
+	name, arch      string
 	address, podNet netip.Addr
 	files           map[string]*file
 	units           map[string]*unit
@@ -46,8 +47,14 @@ type machine struct {
 	bootID              string
 	bootAt              time.Time // set during a reboot
 	lockedOut, isolated bool
-	podsFail            bool // no new pod starts
+	podsFail            bool   // no new pod starts
+	busy                string // what the removal of the cluster leaves behind
 	lock                *lock
+}
+
+// erase gives a machine empty disks and a new ID.
+func (m *machine) erase() {
+	m.files, m.units, m.images, m.id = map[string]*file{}, map[string]*unit{}, map[string]string{}, m.next()
 }
 
 func (m *machine) on() bool { return m.power.Err() == nil }

@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"regexp"
+	"strings"
 	"syscall"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -81,7 +82,7 @@ func (h shell) connect(network string, to netip.AddrPort) (net.Conn, error) {
 	p := target.running(servers[port])
 	if port == 53 || p == nil && port == 2380 && target.files[listeningMark] != nil {
 		near, far := pipe(endpoint{}, h.power, h.session.alive)
-		go serveDNS(far, network)
+		go serveDNS(far, network, h.conditions.NoUpstreamDNS)
 		return near, nil
 	}
 	if p == nil || port == 6443 && !p.notified {
@@ -147,8 +148,8 @@ func (m *machine) apiServer() (chosen *process) {
 	return chosen
 }
 
-// serveDNS resolves every name to the API's Service.
-func serveDNS(conn net.Conn, network string) {
+// serveDNS resolves every name to the API's Service. Without an upstream server, it fails for names outside the cluster.
+func serveDNS(conn net.Conn, network string, noUpstream bool) {
 	defer func() { _ = conn.Close() }()
 	prefix, question := map[string]int{"tcp": 2}[network], make([]byte, 512)
 	var m dnsmessage.Message
@@ -156,7 +157,9 @@ func serveDNS(conn net.Conn, network string) {
 		return
 	}
 	m.Response, m.RecursionAvailable, m.Additionals = true, true, nil
-	if q := m.Questions[0]; q.Type == dnsmessage.TypeA {
+	if q := m.Questions[0]; noUpstream && !strings.Contains(q.Name.String(), ".svc.") {
+		m.RCode = dnsmessage.RCodeServerFailure
+	} else if q.Type == dnsmessage.TypeA {
 		m.Answers = []dnsmessage.Resource{{Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}, Body: &dnsmessage.AResource{A: apiService.As4()}}}
 	}
 	answer := must(m.Pack())
@@ -176,6 +179,9 @@ func (w *World) serveHTTP(to http.ResponseWriter, r *http.Request) {
 	case etcd:
 		for _, peer := range at.peers() {
 			_, _ = fmt.Fprintf(response, "%setcd_network_active_peers{Remote=\"%x\"} 1\n", map[int]string{0: "# TYPE etcd_network_active_peers gauge\n"}[response.Body.Len()], peer.member.id)
+		}
+		if w.conditions.SlowDisk {
+			_, _ = io.WriteString(response, slowSyncs)
 		}
 	}
 	leave()

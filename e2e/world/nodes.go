@@ -11,11 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-const (
-	leaseRenewal = 10 * time.Second
-	nodeGrace    = 50 * time.Second
-	podStartTime = 2 * time.Second
-)
+const nodeGrace = 50 * time.Second
 
 func named(namespace, name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: namespace, Name: name}
@@ -82,18 +78,20 @@ func (p *process) report(db *database) {
 		n = &corev1.Node{ObjectMeta: named("", p.name), Spec: corev1.NodeSpec{PodCIDR: p.podNet.String() + "/24"}}
 		n.Labels = map[string]string{corev1.LabelHostname: p.name, corev1.LabelOSStable: "linux"}
 	}
-	if n == nil || time.Since(p.acted) < leaseRenewal {
+	if n == nil || time.Since(p.acted) < 20*p.Tick {
 		return
 	}
 	p.acted = time.Now()
 	db.put("leases", &coordinationv1.Lease{ObjectMeta: named(corev1.NamespaceNodeLease, p.name), Spec: coordinationv1.LeaseSpec{RenewTime: new(metav1.NowMicro())}})
 	info := corev1.NodeSystemInfo{BootID: p.bootID, KubeletVersion: p.version()}
 	if first || !nodeReady(n) || n.Status.NodeInfo != info {
+		// A heartbeat has whole seconds, and must be later than the start even if ticks are short.
+		heartbeat := metav1.NewTime(p.since.Add(max(time.Since(p.since), time.Second)))
 		n = n.DeepCopy()
 		n.Status = corev1.NodeStatus{
 			NodeInfo: info, Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: p.flag("node-ip")}},
 			Allocatable: corev1.ResourceList{"cpu": resource.MustParse("8"), "memory": resource.MustParse("16Gi"), "pods": resource.MustParse("110")},
-			Conditions:  []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now()}},
+			Conditions:  []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastHeartbeatTime: heartbeat, LastTransitionTime: metav1.Now()}},
 		}
 		db.put("nodes", n)
 	}
@@ -109,7 +107,7 @@ func (db *database) runPods(connected map[string]*machine) {
 	}) {
 		if m := connected[p.Spec.NodeName]; p.DeletionTimestamp != nil {
 			db.remove("pods", p)
-		} else if time.Since(p.CreationTimestamp.Time) >= podStartTime && !m.podsFail {
+		} else if time.Since(p.CreationTimestamp.Time) >= 4*m.Tick && !m.podsFail {
 			started := *p
 			started.Status = corev1.PodStatus{
 				Phase: corev1.PodRunning, PodIP: m.podNet.Next().String(), Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},

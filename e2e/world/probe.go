@@ -56,7 +56,7 @@ func (c *command) probe() {
 	}
 	c.grep(slices.Concat(c.below("/proc/sys"), c.below(stateDir+"units"), c.below(stateDir+"reloads"), c.below(stateDir+"artifacts"))...)
 	c.grep(stateDir+"installed", stateDir+"identity.json", "/etc/kubernetes/pki/ca.crt", unitDir+apiServer, unitDir+manager, unitDir+"clusterctl-policies.service")
-	c.printf("/proc/sys/kernel/random/boot_id:%s\n/proc/sys/kernel/hostname:%s\n/etc/machine-id:%x\n@\timage", c.bootID, c.name, c.podNet.As16())
+	c.printf("/proc/sys/kernel/random/boot_id:%s\n/proc/sys/kernel/hostname:%s\n/etc/machine-id:%032x\n@\timage", c.bootID, c.name, c.id)
 	for name, digest := range c.images {
 		if c.unitNamed("containerd.service").process != nil {
 			c.printf("%s manifest %s", name, digest)
@@ -65,7 +65,7 @@ func (c *command) probe() {
 	if data := c.memberIn(memberDir); data != nil {
 		c.printf("@\tforeign\n%s\n@\twal\n%x", memberDir, walHead(data.db.id))
 	}
-	c.printf("@\tarch\naarch64\n@\taddress\n2: eth0    inet %s/15 scope global eth0", c.address)
+	c.printf("@\tarch\n%s\n@\taddress\n2: eth0    inet %s/15 scope global eth0", c.arch, c.address)
 	for section := range strings.SplitSeq(c.recorded, "@\t") {
 		if name, _, _ := strings.Cut(section, "\n"); !slices.Contains([]string{"", "clock", "arch", "address", "unit"}, name) {
 			c.out.WriteString("@\t" + section)

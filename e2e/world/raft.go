@@ -109,7 +109,7 @@ func (p *process) bootstrap(list, token string, joins bool) (*member, error) {
 	data := found(newDatabase(), list, token, p.flag("name"))
 	for _, m := range p.machinesIn(list) {
 		other := m.running(etcd)
-		if other == nil || !p.reaches(m) || !p.mayUse(other) {
+		if other == nil || other == p || !p.reaches(m) || !p.mayUse(other) {
 			continue
 		}
 		db := other.member.db

@@ -1,4 +1,4 @@
-// Package world simulates hosts, etcd and Kubernetes behind host.Host, under testing/synctest. It reads only the files and
+// Package world simulates hosts, etcd and Kubernetes behind host.Host, usually under testing/synctest. It reads only the files and
 // the requests that hosts receive, and never a plan. See docs/design/histories.md.
 package world
 
@@ -17,16 +17,14 @@ import (
 	"clusterctl/e2e/history"
 )
 
-const (
-	tick      = 500 * time.Millisecond // between two rounds of the controllers
-	startTime = time.Second            // of a process
-	bootTime  = 10 * time.Second
-)
+const bootTime = 10 * time.Second
 
 // World is a network of machines. One lock guards all of it, and is never held while time passes.
 type World struct {
 	// OperatorAhead is how far the hosts' probes find the operator's clock ahead of theirs.
 	OperatorAhead time.Duration
+	// Tick is the time between two rounds of the controllers. A process starts in 2 ticks, a pod in 4, and a Lease is renewed after 20.
+	Tick time.Duration
 
 	mu        sync.Mutex
 	scratch   string // a directory
@@ -36,14 +34,15 @@ type World struct {
 	byName    map[string]*machine
 	byAddress map[netip.Addr]*machine
 
-	web, rpc  listener
-	snapshots map[string]*database // by the checksum of their files
-	verified  map[trustQuery]bool
-	keyPairs  map[keyPair]bool
-	managers  map[string]*managedfields.FieldManager
-	serial    int
-	ticked    time.Time
-	faulted   time.Time // the last fault
+	web, rpc   listener
+	snapshots  map[string]*database // by the checksum of their files
+	verified   map[trustQuery]bool
+	keyPairs   map[keyPair]bool
+	managers   map[string]*managedfields.FieldManager
+	serial     int
+	ticked     time.Time
+	conditions Conditions
+	faulted    time.Time // the last fault
 
 	changer    *Session // the run that has changed a host last
 	held       map[vital]bool
@@ -63,7 +62,7 @@ type Usage struct {
 // New returns a world without machines. recorded is the output of the probe on a fresh host.
 func New(scratch, recorded string) *World {
 	w := &World{
-		scratch: scratch, recorded: recorded, byName: map[string]*machine{}, byAddress: map[netip.Addr]*machine{}, web: make(listener), rpc: make(listener),
+		Tick: 500 * time.Millisecond, scratch: scratch, recorded: recorded, byName: map[string]*machine{}, byAddress: map[netip.Addr]*machine{}, web: make(listener), rpc: make(listener),
 		snapshots: map[string]*database{}, verified: map[trustQuery]bool{}, managers: map[string]*managedfields.FieldManager{},
 		held: map[vital]bool{}, signed: map[string]time.Time{}, keyPairs: map[keyPair]bool{},
 	}
@@ -79,8 +78,8 @@ func New(scratch, recorded string) *World {
 func (w *World) Add(name string) netip.Addr {
 	defer w.enter()()
 	n := len(w.machines)
-	m := &machine{World: w, name: name, address: netip.AddrFrom4([4]byte{198, 18, byte(n / 200), byte(n%200 + 1)}), podNet: netip.AddrFrom4([4]byte{10, byte(240 + n/256), byte(n), 0})}
-	m.files, m.units, m.images = map[string]*file{}, map[string]*unit{}, map[string]string{}
+	m := &machine{World: w, name: name, arch: "aarch64", address: netip.AddrFrom4([4]byte{198, 18, byte(n / 200), byte(n%200 + 1)}), podNet: netip.AddrFrom4([4]byte{10, byte(240 + n/256), byte(n), 0})}
+	m.erase()
 	w.machines, w.byName[name], w.byAddress[m.address], w.byAddress[m.podNet] = append(w.machines, m), m, m, m
 	m.boot()
 	return m.address
@@ -113,7 +112,7 @@ func cpuTime() time.Duration {
 // enter takes the lock, and lets everything happen that is due. The world has no timers, so months pass at no cost.
 func (w *World) enter() (leave func()) {
 	w.mu.Lock()
-	if w.entered = cpuTime(); time.Since(w.ticked) >= tick {
+	if w.entered = cpuTime(); time.Since(w.ticked) >= w.Tick {
 		w.ticked = time.Now()
 		for _, m := range w.machines {
 			m.supervise()
@@ -161,7 +160,10 @@ func (w *World) Inflict(fault history.Fault, name string) {
 	switch m := w.byName[name]; fault {
 	case history.PowerOff:
 		m.halt()
-	case history.PowerOn:
+	case history.Destroy:
+		m.halt()
+		m.erase()
+	case history.PowerOn, history.Recreate:
 		m.boot()
 	case history.LoseDisk:
 		m.halt()

@@ -14,10 +14,13 @@ import (
 
 	"filippo.io/age"
 	"golang.org/x/crypto/nacl/secretbox"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/e2e/sim"
 	"clusterctl/e2e/standin/buckettest"
+	"clusterctl/e2e/world"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -160,7 +163,8 @@ func TestARestoreIsNoUpgrade(t *testing.T) {
 // TestWhyAHalfRestoredEtcdGivesNoBackup is said, and doctor names no command that is refused until it is restored.
 func TestWhyAHalfRestoredEtcdGivesNoBackup(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.SetSysctl(1, forwarding, "0")
+	hosts.SetSysctl(worker, forwarding, "0")
+	hosts.SetConditions(world.Conditions{NoSnapshots: true})
 	id, _, err := o.State.Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -182,7 +186,7 @@ func TestWhyAHalfRestoredEtcdGivesNoBackup(t *testing.T) {
 // against it.
 func TestARestoreSaysWhatIsLost(t *testing.T) {
 	o, p, hosts := living(t)
-	hosts.Guard()
+	hosts.Store(cp, &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "deny"}})
 	p.answer = func(string) error { return errNo }
 	stored, _, err := o.State.Secrets()
 	if err != nil {
@@ -255,7 +259,7 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 
 func TestEtcdStatusRecommendsTheNewestIntactBackup(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.Stop(0)
+	hosts.Stop(cp)
 	recommends := func(from string) {
 		t.Helper()
 		want := "start the stopped members: clusterctl up " + o.Spec.Path + "; if they are lost, restore the newest data: clusterctl etcd restore " + o.Spec.Path + " --from " + from
@@ -381,8 +385,7 @@ func (u *uploads) Upload(name, _ string) error {
 
 // TestTheSnapshotBeforeAnUpgradeIsCopiedToo: a pipeline's next job begins with an empty disk.
 func TestTheSnapshotBeforeAnUpgradeIsCopiedToo(t *testing.T) {
-	o, _, hosts := living(t)
-	hosts.Snapshots()
+	o, _, _ := living(t)
 	to := &uploads{}
 	o.Copies = to
 	err := o.withCluster(t.Context(), func(e *engine.Env) error { return o.saveEtcd(t.Context(), e, event.Discard) })

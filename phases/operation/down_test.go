@@ -53,7 +53,7 @@ func TestDownEmptiesEveryHostAndThenForgetsTheCluster(t *testing.T) {
 	}
 	done := hosts.Done()
 	slices.Sort(done)
-	if want := []string{"removed from host 0", "removed from host 1"}; !slices.Equal(done, want) || len(p.asked) != 1 || o.State.Exists() {
+	if want := []string{cp + ": remove the cluster", worker + ": remove the cluster"}; !slices.Equal(done, want) || len(p.asked) != 1 || o.State.Exists() {
 		t.Errorf("done %q, asked %q, state exists: %v", done, p.asked, o.State.Exists())
 	}
 }
@@ -62,7 +62,7 @@ func TestDownEmptiesEveryHostAndThenForgetsTheCluster(t *testing.T) {
 func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 	for i, name := range []string{cp, worker} {
 		o, _, hosts := living(t)
-		hosts.Stop(i)
+		hosts.Stop(name)
 		err := o.Down(t.Context())
 		for _, part := range []string{name, "keys and state are kept; ", "; fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down " + o.Spec.Path + " --forget " + name, "hosts already cleaned up: " + []string{worker, cp}[i]} {
 			if err == nil || !strings.Contains(err.Error(), part) {
@@ -86,7 +86,7 @@ func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 // TestDownNamesWhatStaysOnAHost, and keeps the keys that a next run needs.
 func TestDownNamesWhatStaysOnAHost(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.Busy(1, "mount /var/lib/kubelet/pods/x")
+	hosts.KeepBusy(worker, "mount /var/lib/kubelet/pods/x")
 	err := o.Down(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "mount /var/lib/kubelet/pods/x") || !strings.Contains(err.Error(), "; hosts already cleaned up: "+cp+"; fix the error and run \"down\" again") || !o.State.Exists() {
 		t.Errorf("error %v, state exists: %v", err, o.State.Exists())

@@ -17,7 +17,6 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/e2e/sim"
 	"clusterctl/phases/finding"
-	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshhost"
@@ -84,10 +83,11 @@ const (
 // living is a cluster of two hosts that is as it should be, behind real logins: see package sim.
 func living(t *testing.T) (*Operation, *person, *sim.Cluster) {
 	t.Helper()
-	hosts, err := sim.Listen(t.Context(), 2)
+	hosts, err := sim.Listen(t.Context(), root, t.TempDir(), cp, worker)
 	if err != nil {
 		t.Fatal(err)
 	}
+	hosts.Tick = 5 * time.Millisecond
 	t.Cleanup(hosts.Close)
 	key := filepath.Join(t.TempDir(), "key")
 	if _, err := sshkey.Make(key, "test"); err != nil {
@@ -99,37 +99,23 @@ metadata: {name: dev}
 spec:
   kubernetes: {version: v1.37.3}
   provider: {ssh: {insecureHostKey: true, user: root, keyPath: %s}}
-  controlPlane: {hosts: [{name: %s, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.1}]}
-  workers: [{name: default, hosts: [{name: %s, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.2}]}]
-`, key, cp, hosts.Port(0), worker, hosts.Port(1))
+  addons: {metrics: none}
+  controlPlane: {hosts: %s}
+  workers: [{name: default, hosts: %s}]
+`, key, hosts.Hosts(cp), hosts.Hosts(worker))
 	path := filepath.Join(t.TempDir(), "dev.yaml")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	o, p := open(t, path)
-	inv, err := o.Provider.Inventory(t.Context(), o.Spec)
-	if err != nil {
+	o, _ := open(t, path)
+	if _, err := sim.WriteTinyBundle(bundles(path), o.Spec.Spec.Kubernetes.Version, sim.Arch); err != nil {
 		t.Fatal(err)
 	}
-	built, err := sim.WriteBundle(bundles(path), o.Spec.Spec.Kubernetes.Version, "amd64")
-	if err != nil {
+	if _, err := o.Up(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	prepared, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: built, Now: time.Now(), Rand: rand.Reader})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := prepared.Save(o.State); err != nil {
-		t.Fatal(err)
-	}
-	machine, err := sim.Machine(root)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := hosts.Become(t.Context(), prepared.Cluster, machine); err != nil {
-		t.Fatal(err)
-	}
-	o, p = open(t, path) // as another process would
+	hosts.Forget()
+	o, p := open(t, path) // as another process would
 	return o, p, hosts
 }
 

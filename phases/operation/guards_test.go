@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"clusterctl/phases/reboot"
 	"clusterctl/phases/rotation"
 	"clusterctl/phases/state"
@@ -47,8 +45,7 @@ func says(err error, text string) bool { return err != nil && strings.Contains(e
 // requireLock runs a command while a run from another machine holds the lock on the hosts.
 func requireLock(t *testing.T, invoke invocation) {
 	o, _, hosts := living(t)
-	hosts.SetSysctl(1, "net.ipv4.ip_forward", "0")
-	hosts.Serve("/api/v1/pods", &corev1.PodList{})
+	hosts.SetSysctl(worker, "net.ipv4.ip_forward", "0")
 	other, _ := open(t, o.Spec.Path)
 	other.State = state.Open(o.Spec.Path, "other")
 	inv, err := o.Provider.Inventory(t.Context(), o.Spec)

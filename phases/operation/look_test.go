@@ -4,16 +4,20 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"clusterctl/components/resource"
 	"clusterctl/e2e/sim"
+	"clusterctl/e2e/world"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/rotation"
+	"clusterctl/phases/state"
 	"clusterctl/phases/status"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -60,15 +64,15 @@ func TestMissingBastionDoesNotKeepUpFromMakingIt(t *testing.T) {
 // TestHostsGetProgramsForTheirProcessor: a worker is replaced by one with another processor.
 func TestHostsGetProgramsForTheirProcessor(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.SetProcessor(1, "aarch64")
+	hosts.SetProcessor(worker, "x86_64")
 	v, err := o.Look(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if i := slices.IndexFunc(v.Findings, func(f finding.Finding) bool { return f.Host == worker && f.Check == "architecture" }); i < 0 || !strings.Contains(string(v.Findings[i].Remedy), "--arch arm64") {
+	if i := slices.IndexFunc(v.Findings, func(f finding.Finding) bool { return f.Host == worker && f.Check == "architecture" }); i < 0 || !strings.Contains(string(v.Findings[i].Remedy), "--arch amd64") {
 		t.Errorf("findings without a bundle for it: %v", v.Findings)
 	}
-	built, err := sim.WriteBundle(bundles(o.Spec.Path), o.Spec.Spec.Kubernetes.Version, "arm64")
+	built, err := sim.WriteBundle(bundles(o.Spec.Path), o.Spec.Spec.Kubernetes.Version, "amd64")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,22 +101,12 @@ func TestHostsGetProgramsForTheirProcessor(t *testing.T) {
 // TestAnOlderStateDoesNotOverruleNewerKeys: a copy of the state is used after a rotation from elsewhere.
 func TestAnOlderStateDoesNotOverruleNewerKeys(t *testing.T) {
 	o, _, hosts := living(t)
-	inv, err := o.Provider.Inventory(t.Context(), o.Spec)
-	if err != nil {
-		t.Fatal(err)
-	}
 	elsewhere, _ := open(t, o.Spec.Path)
-	p, err := elsewhere.Prepare(t.Context(), o.rotationRun(rotation.Changes(pki.EncryptionKeys)[pki.Idle], true), inv)
-	if err != nil {
-		t.Fatal(err)
-	}
-	machine, err := sim.Machine(root)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := hosts.Become(t.Context(), p.Cluster, machine); err != nil {
-		t.Fatal(err)
-	}
+	elsewhere.State = state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
+	noError(t, os.CopyFS(elsewhere.State.Path(), os.DirFS(o.State.Path())))
+	_, err := elsewhere.Rotate(t.Context(), rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}})
+	noError(t, err)
+	hosts.Forget()
 	_, err = o.Up(t.Context())
 	if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 5 || !strings.Contains(err.Error(), "use a copy of the cluster state saved after the last key rotation; if there is none, update this one from the hosts: clusterctl state recover SPEC") {
 		t.Errorf("error %v, want one with code 5", err)
@@ -142,7 +136,8 @@ func TestALoginProviderThatDoesNotAnswerIsNamedByThePlan(t *testing.T) {
 
 // TestAQuotaThatEtcdHasReachedIsRefused: with it the first restart would end all writes.
 func TestAQuotaThatEtcdHasReachedIsRefused(t *testing.T) {
-	o, _, _ := living(t) // with 300 MiB
+	o, _, hosts := living(t)
+	hosts.SetConditions(world.Conditions{EtcdBytes: 300 << 20})
 	for quota, want := range map[string]int{"256Mi": 1, "512Mi": 0} {
 		o.Spec.Spec.Etcd.Quota = quota
 		v, err := o.Look(t.Context())

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/components/bundle"
 	"clusterctl/e2e/sim"
+	"clusterctl/e2e/world"
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
@@ -35,21 +36,21 @@ func TestUpOfAClusterThatIsAsItShouldBeAsksNothing(t *testing.T) {
 
 func TestUpDoesWhatWasConfirmedAndNothingElse(t *testing.T) {
 	o, p, hosts := living(t)
-	hosts.SetSysctl(1, forwarding, "0")
+	hosts.SetSysctl(worker, forwarding, "0")
 	if _, err := o.Up(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if len(p.plans) != 1 || len(p.asked) != 1 {
 		t.Errorf("%d plans, asked %q", len(p.plans), p.asked)
 	}
-	if want := []string{"sysctl\t" + forwarding + "\t1"}; !slices.Equal(hosts.Done(), want) {
+	if want := []string{worker + ": sysctl " + forwarding}; !slices.Equal(hosts.Done(), want) {
 		t.Errorf("done %q, want %q", hosts.Done(), want)
 	}
 }
 
 func TestNothingIsDoneWithoutAYes(t *testing.T) {
 	o, p, hosts := living(t)
-	hosts.SetSysctl(1, forwarding, "0")
+	hosts.SetSysctl(worker, forwarding, "0")
 	p.answer = func(string) error { return errNo }
 	if _, err := o.Up(t.Context()); !errors.Is(err, errNo) || len(hosts.Done()) > 0 {
 		t.Errorf("error %v, done %q", err, hosts.Done())
@@ -60,10 +61,10 @@ func TestNothingIsDoneWithoutAYes(t *testing.T) {
 func TestAPlanThatGrewIsAskedForAgain(t *testing.T) {
 	for _, second := range []error{nil, errNo} {
 		o, p, hosts := living(t)
-		hosts.SetSysctl(1, forwarding, "0")
+		hosts.SetSysctl(worker, forwarding, "0")
 		p.answer = func(string) error {
 			if len(p.asked) == 1 {
-				hosts.SetSysctl(0, forwarding, "0")
+				hosts.SetSysctl(cp, forwarding, "0")
 				return nil
 			}
 			return second
@@ -81,9 +82,9 @@ func TestAPlanThatGrewIsAskedForAgain(t *testing.T) {
 // TestAPlanThatShrankIsCarriedOut: somebody has done a part of it, which needs no other word.
 func TestAPlanThatShrankIsCarriedOut(t *testing.T) {
 	o, p, hosts := living(t)
-	hosts.SetSysctl(0, forwarding, "0")
-	hosts.SetSysctl(1, forwarding, "0")
-	p.answer = func(string) error { hosts.SetSysctl(0, forwarding, "1"); return nil }
+	hosts.SetSysctl(cp, forwarding, "0")
+	hosts.SetSysctl(worker, forwarding, "0")
+	p.answer = func(string) error { hosts.SetSysctl(cp, forwarding, "1"); return nil }
 	if _, err := o.Up(t.Context()); err != nil || len(p.asked) != 1 || len(hosts.Done()) != 1 {
 		t.Errorf("error %v, asked %q, done %q", err, p.asked, hosts.Done())
 	}
@@ -93,10 +94,8 @@ func TestAPlanThatShrankIsCarriedOut(t *testing.T) {
 func TestUpTellsWhenPodsCannotLookUpOutsideNames(t *testing.T) {
 	for _, isolated := range []bool{false, true} {
 		o, p, hosts := living(t)
-		hosts.SetSysctl(1, forwarding, "0")
-		if isolated {
-			hosts.Isolate()
-		}
+		hosts.SetSysctl(worker, forwarding, "0")
+		hosts.SetConditions(world.Conditions{NoUpstreamDNS: isolated})
 		if _, err := o.Up(t.Context()); err != nil || p.warned("cannot resolve external names", "; set spec.network.upstreamDNS to working name servers, then run: clusterctl up "+o.Spec.Path) != isolated {
 			t.Errorf("isolated %v: error %v, events %+v", isolated, err, p.events)
 		}
@@ -113,8 +112,8 @@ type coded interface {
 // reason for any. The other run has the same state directory, or is on another machine.
 func TestLockedClusterIsTold(t *testing.T) {
 	spoil := map[string]func(*Operation, *sim.Cluster){
-		"something is to be done": func(_ *Operation, hosts *sim.Cluster) { hosts.SetSysctl(1, forwarding, "0") },
-		"a check finds an error":  func(_ *Operation, hosts *sim.Cluster) { hosts.SetProcessor(1, "aarch64") },
+		"something is to be done": func(_ *Operation, hosts *sim.Cluster) { hosts.SetSysctl(worker, forwarding, "0") },
+		"a check finds an error":  func(_ *Operation, hosts *sim.Cluster) { hosts.SetProcessor(worker, "x86_64") },
 	}
 	for name, spoil := range spoil {
 		for _, here := range []bool{true, false} {
@@ -143,14 +142,14 @@ func TestWhatStopsARunDecidesItsExitCode(t *testing.T) {
 		want  int
 	}{
 		"nothing":                 {func(func(), *sim.Cluster) {}, 0},
-		"a setting is made right": {func(_ func(), hosts *sim.Cluster) { hosts.SetSysctl(1, forwarding, "0") }, 0},
-		"a check finds an error":  {func(_ func(), hosts *sim.Cluster) { hosts.SetProcessor(1, "aarch64") }, 1},
+		"a setting is made right": {func(_ func(), hosts *sim.Cluster) { hosts.SetSysctl(worker, forwarding, "0") }, 0},
+		"a check finds an error":  {func(_ func(), hosts *sim.Cluster) { hosts.SetProcessor(worker, "x86_64") }, 1},
 		"a step fails": {func(_ func(), hosts *sim.Cluster) {
-			hosts.SetSysctl(1, forwarding, "0")
+			hosts.SetSysctl(worker, forwarding, "0")
 			hosts.Break(func() {})
 		}, 1},
 		"somebody stops it in the middle": {func(cancel func(), hosts *sim.Cluster) {
-			hosts.SetSysctl(1, forwarding, "0")
+			hosts.SetSysctl(worker, forwarding, "0")
 			hosts.Break(cancel)
 		}, 130},
 	} {
@@ -213,7 +212,7 @@ func lockedBy(t *testing.T, other *Operation, here bool) (release func(), by str
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, held, err := lock.Take(t.Context(), hosts, state.Holder{}, lock.Options{})
+	_, held, err := lock.Take(t.Context(), hosts, state.Holder{User: "jo", Machine: "desk", PID: 7}, lock.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,9 +220,9 @@ func lockedBy(t *testing.T, other *Operation, here bool) (release func(), by str
 }
 
 func TestUnreachableControlPlaneStopsTheRunAndAWorkerDoesNot(t *testing.T) {
-	for i, name := range []string{cp, worker} {
+	for _, name := range []string{cp, worker} {
 		o, p, hosts := living(t)
-		hosts.Stop(i)
+		hosts.Stop(name)
 		r, err := o.Up(t.Context())
 		if err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s is away: error %v", name, err)
@@ -243,7 +242,7 @@ func TestUnreachableControlPlaneStopsTheRunAndAWorkerDoesNot(t *testing.T) {
 // TestAPlanWithoutAWorkerIsNotSure, and says so: that worker may differ from the spec.
 func TestAPlanWithoutAWorkerIsNotSure(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.Stop(1)
+	hosts.Stop(worker)
 	v, err := o.Look(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -278,7 +277,7 @@ func TestARunOnAnotherMachineIsInProgress(t *testing.T) {
 
 func TestWhatTheRequestCannotMeanIsRefused(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.SetSysctl(1, forwarding, "0")
+	hosts.SetSysctl(worker, forwarding, "0")
 	o.PauseAfter = "lunch"
 	_, err := o.Up(t.Context())
 	if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 3 || !strings.Contains(err.Error(), "vacate, os, bundle") {
@@ -289,7 +288,7 @@ func TestWhatTheRequestCannotMeanIsRefused(t *testing.T) {
 // TestAFullEtcdIsNamedWithWhatFreesIt by doctor, and by an up that has nothing else to do.
 func TestAFullEtcdIsNamedWithWhatFreesIt(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.Fill()
+	hosts.SetConditions(world.Conditions{EtcdFull: true})
 	free := "reclaim space: clusterctl etcd defrag " + o.Spec.Path
 	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), `waiting for "etcd accepts writes"; reason: `) || !strings.HasSuffix(err.Error(), "; "+free) {
 		t.Errorf("up: %v", err)
@@ -304,7 +303,7 @@ func TestAFullEtcdIsNamedWithWhatFreesIt(t *testing.T) {
 
 func TestDoctorNamesWhatIsNotAsTheSpecSays(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.SetSysctl(1, forwarding, "0")
+	hosts.SetSysctl(worker, forwarding, "0")
 	found, err := o.Doctor(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -319,9 +318,7 @@ func TestDoctorNamesWhatIsNotAsTheSpecSays(t *testing.T) {
 // TestASlowDiskOfEtcdIsNamed by doctor, and by the plan of an upgrade, which restarts members (case 62).
 func TestASlowDiskOfEtcdIsNamed(t *testing.T) {
 	o, _, hosts := living(t)
-	if err := hosts.SlowDisk(); err != nil {
-		t.Fatal(err)
-	}
+	hosts.SetConditions(world.Conditions{SlowDisk: true})
 	seen, err := o.Doctor(t.Context())
 	if err != nil {
 		t.Fatal(err)

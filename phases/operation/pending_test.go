@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"clusterctl/components"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
@@ -127,8 +125,7 @@ func (outdatedWorker) Preview(context.Context, *spec.Cluster) ([]provision.Chang
 
 func TestUnfinishedOperationsAdmitCommandsAsTheTableSays(t *testing.T) {
 	base, _, hosts := living(t)
-	hosts.SetSysctl(1, "net.ipv4.ip_forward", "0") // Every plan has a step, and so a prompt.
-	hosts.Serve("/api/v1/pods", &corev1.PodList{})
+	hosts.SetSysctl(worker, "net.ipv4.ip_forward", "0") // Every plan has a step, and so a prompt.
 	for _, row := range pending.Table() {
 		for i, kind := range pending.Kinds() {
 			t.Run(string(row.Command)+"/"+string(kind), func(t *testing.T) {
@@ -138,12 +135,14 @@ func TestUnfinishedOperationsAdmitCommandsAsTheTableSays(t *testing.T) {
 					t.Fatal(err)
 				}
 				message, rule := leaveUnfinished(t, o, kind), row.Rules[i]
+				hosts.Forget()
 				err := invoke(t, o, row.Command)
 				refused := says(err, fmt.Sprintf("%s, so %q cannot run", message, row.Command))
 				warned := p.warned(message) || slices.ContainsFunc(p.found, func(f finding.Finding) bool { return f.Message == message })
 				announced := strings.Contains(fmt.Sprint(p.found), "applies the spec to the remaining hosts")
+				changed := len(hosts.Done()) > 0 && (refused || row.Command != pending.Import) // An import has no prompt.
 				passesPause := kind == pending.PausedUpgrade && rule == pending.Continue && row.Command != pending.Up
-				if refused != (rule == pending.Refuse) || warned != (rule == pending.Warn) || announced != passesPause || refused && len(p.asked) > 0 || len(hosts.Done()) > 0 {
+				if refused != (rule == pending.Refuse) || warned != (rule == pending.Warn) || announced != passesPause || refused && len(p.asked) > 0 || changed {
 					t.Errorf("want %s; error %v, findings %v, prompts %q, changes %q", rule, err, p.found, p.asked, hosts.Done())
 				}
 			})

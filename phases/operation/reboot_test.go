@@ -22,15 +22,11 @@ func TestRebootRefusesHostsThatAreNotMembers(t *testing.T) {
 func TestRebootRepeatsItsChecksUnderTheLock(t *testing.T) {
 	o, p, hosts := living(t)
 	o.Spec.Spec.ControlPlane.Schedulable = new(true) // A cluster's only schedulable node is not drained.
-	serve := func(pods ...corev1.Pod) {
-		hosts.Serve("/api/v1/pods", &corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}, Items: pods})
-	}
-	serve()
 	p.answer = func(string) error {
 		if slices.ContainsFunc(p.found, finding.Finding.Blocks) {
 			t.Errorf("findings before the prompt: %v", p.found)
 		}
-		serve(corev1.Pod{
+		hosts.Store(cp, &corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "unmanaged"}, Spec: corev1.PodSpec{NodeName: worker},
 			Status: corev1.PodStatus{Phase: corev1.PodRunning},
 		})

@@ -6,21 +6,21 @@ import (
 	"testing"
 
 	"clusterctl/components/bundle"
+	"clusterctl/e2e/sim"
 	"clusterctl/phases/finding"
 )
 
 func TestPlanWithARemoteBundleReportsUncheckedArguments(t *testing.T) {
-	o, _, _ := living(t)
+	o, _, hosts := living(t)
+	hosts.SetProcessor(cp, "x86_64") // Arguments are checked only with binaries that run here.
+	hosts.SetProcessor(worker, "x86_64")
+	_, err := sim.WriteBundle(bundles(o.Spec.Path), o.Spec.Spec.Kubernetes.Version, "amd64")
+	noError(t, err)
 	local := o.Bundle
 	o.Bundle = func(kubernetes, arch string) (*bundle.Bundle, error) {
 		b, err := local(kubernetes, arch)
 		if err != nil {
 			return nil, err
-		}
-		for i, a := range b.Manifest.Artifacts {
-			if a.Name == "runc" { // The plan has to send it.
-				b.Manifest.Artifacts[i].SHA256 = strings.Repeat("0", len(a.SHA256))
-			}
 		}
 		return bundle.DescribeRemote(t.TempDir(), b.Manifest), nil
 	}

@@ -50,8 +50,7 @@ func TestReinstallNamesWhatItDeletesAndKeepsVolumes(t *testing.T) {
 		t.Errorf("a healthy host without --force: %v", err)
 	}
 	o.Replace.Force = true
-	// The simulated bundle has no files, so the host could not be installed again.
-	if _, err := o.ReplaceHost(t.Context()); err == nil || !strings.Contains(err.Error(), `"bundle" check failed`) || strings.Contains(err.Error(), "local-volumes") {
+	if _, err := o.ReplaceHost(t.Context()); !errors.Is(err, errNo) {
 		t.Fatalf("error %v", err)
 	}
 	if got := p.plans[0].Impact.DeletedData; !slices.Equal(got, []string{"the containers, images, pod logs and emptyDir volumes on " + worker}) {
@@ -61,8 +60,8 @@ func TestReinstallNamesWhatItDeletesAndKeepsVolumes(t *testing.T) {
 
 func TestUnlistedNodeIsReportedByUp(t *testing.T) {
 	o, p, hosts := living(t)
-	hosts.Serve("/api/v1/nodes", &corev1.NodeList{Items: []corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "returned"}}}})
-	hosts.ReportProcesses()
+	hosts.Store(cp, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "returned"}, Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady}}}})
+	hosts.SetSysctl(worker, forwarding, "0")
 	p.answer = func(string) error { return errNo }
 	if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
 		t.Fatalf("error %v, want the prompt", err)

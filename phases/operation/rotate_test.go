@@ -11,6 +11,10 @@ import (
 	"testing"
 	"time"
 
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"clusterctl/e2e/world"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
@@ -122,7 +126,8 @@ func TestPodsThatAreReplacedGetTokensOfTheNewKey(t *testing.T) {
 
 // TestARotationThatNobodyCouldSeeToTheEndSaysHowToLook: the hosts of this test show no certificates.
 func TestARotationThatNobodyCouldSeeToTheEndSaysHowToLook(t *testing.T) {
-	o, _, _ := living(t)
+	o, _, hosts := living(t)
+	hosts.Silence("certificates")
 	if _, err := o.Rotate(t.Context(), rotation.Request{}); err == nil || !strings.Contains(err.Error(), "for details: clusterctl certs check "+o.Spec.Path) {
 		t.Errorf("error %v", err)
 	}
@@ -130,7 +135,8 @@ func TestARotationThatNobodyCouldSeeToTheEndSaysHowToLook(t *testing.T) {
 
 // TestNewKeysAreInABackup where the state travels with backups. Etcd does not answer here, so it is said who lacks them.
 func TestNewKeysAreInABackup(t *testing.T) {
-	o, p, _ := living(t)
+	o, p, hosts := living(t)
+	hosts.SetConditions(world.Conditions{NoSnapshots: true})
 	stored, _, err := o.State.Secrets()
 	if err != nil {
 		t.Fatal(err)
@@ -405,8 +411,9 @@ func TestTheAuthorityOfAnExternalEtcdIsNotOurs(t *testing.T) {
 // TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes: others could not read what it writes. Status names it.
 func TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.AddServer("198.18.0.9")
-	const says = "an API server at 198.18.0.9 is serving this cluster, but its host is not in the spec; shut down that machine"
+	// The world routes this address to a running API server.
+	hosts.Store(cp, &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kubernetes"}, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{"10.240.0.9"}}}})
+	const says = "an API server at 10.240.0.9 is serving this cluster, but its host is not in the spec; shut down that machine"
 	for _, kms := range []*spec.KMS{nil, {Name: "vault", SocketPath: "/run/kms"}} { // which is what a rotation may be for
 		o.Spec.Spec.Kubernetes.KMS = kms
 		if _, err := o.Rotate(t.Context(), rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err == nil || err.Error() != says || len(hosts.Done()) > 0 {

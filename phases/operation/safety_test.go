@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/e2e/sim"
+	"clusterctl/e2e/world"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
@@ -36,11 +37,24 @@ func exitCode(err error) int {
 
 func bindLocalVolume(hosts *sim.Cluster, node string) {
 	term := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{node}}}}
-	hosts.Serve("/api/v1/persistentvolumes", &corev1.PersistentVolumeList{Items: []corev1.PersistentVolume{{Spec: corev1.PersistentVolumeSpec{
+	hosts.Store(cp, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "data"}, Spec: corev1.PersistentVolumeSpec{
 		ClaimRef:     &corev1.ObjectReference{Namespace: "shop", Name: "data"},
 		NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{term}}},
-	}}}})
-	hosts.Serve("/api/v1/namespaces/shop/persistentvolumeclaims/data", &corev1.PersistentVolumeClaim{})
+	}})
+	hosts.Store(cp, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "data"}})
+}
+
+// addNode registers a Node that another run of clusterctl has added.
+func addNode(hosts *sim.Cluster, name string, ready corev1.ConditionStatus) {
+	renewLease(hosts, name, time.Now())
+	hosts.Store(cp, &corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{"clusterctl/owned": "{}"}},
+		Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}}},
+	})
+}
+
+func renewLease(hosts *sim.Cluster, node string, at time.Time) {
+	hosts.Store(cp, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: corev1.NamespaceNodeLease, Name: node}, Spec: coordinationv1.LeaseSpec{RenewTime: new(metav1.NewMicroTime(at))}})
 }
 
 // discarder is a provider that can delete a host.
@@ -73,7 +87,7 @@ func TestVolumeBoundDuringThePromptBlocksHostDeletion(t *testing.T) {
 func TestOutdatedCheckoutDoesNotRemoveANode(t *testing.T) {
 	for _, ready := range []corev1.ConditionStatus{corev1.ConditionTrue, corev1.ConditionUnknown} {
 		o, p, hosts := living(t)
-		hosts.AddNode("worker-2", ready)
+		addNode(hosts, "worker-2", ready)
 		p.answer = func(string) error { return errNo }
 		_, err := o.Up(t.Context())
 		if exitCode(err) != 5 || len(p.asked) > 0 {
@@ -100,7 +114,7 @@ func (p withMachine) Preview(ctx context.Context, c *spec.Cluster) ([]provision.
 
 func TestOutdatedCheckoutDoesNotRestore(t *testing.T) {
 	for name, add := range map[string]func(*Operation, *sim.Cluster){
-		"the API has the Node":         func(_ *Operation, hosts *sim.Cluster) { hosts.AddNode("worker-2", corev1.ConditionTrue) },
+		"the API has the Node":         func(_ *Operation, hosts *sim.Cluster) { addNode(hosts, "worker-2", corev1.ConditionTrue) },
 		"the provider has the machine": func(o *Operation, _ *sim.Cluster) { o.Provider = withMachine{o.Provider, "worker-2"} },
 	} {
 		o, p, hosts := living(t)
@@ -116,7 +130,7 @@ func TestOutdatedCheckoutDoesNotRestore(t *testing.T) {
 
 func TestNodesOfTheBackupDoNotBlockAnInterruptedRestore(t *testing.T) {
 	o, p, hosts := living(t)
-	hosts.AddNode("removed-long-ago", corev1.ConditionTrue)
+	addNode(hosts, "removed-long-ago", corev1.ConditionTrue)
 	id, _, err := o.State.Identity()
 	id.Restore = &state.Restore{ID: "interrupted"}
 	if err := errors.Join(err, o.State.SaveIdentity(id)); err != nil {
@@ -142,7 +156,7 @@ func ownBackup(t *testing.T, o *Operation) string {
 
 func TestDoctorDoesNotAdviseUpForAnOutdatedCheckout(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.AddNode("worker-2", corev1.ConditionTrue)
+	addNode(hosts, "worker-2", corev1.ConditionTrue)
 	report, err := o.Doctor(t.Context())
 	errs := slices.DeleteFunc(report.Findings, func(f finding.Finding) bool { return !f.Blocks() })
 	if err != nil || len(errs) != 1 || errs[0].Check != finding.StaleState {
@@ -158,9 +172,8 @@ func TestNodeFromABackupIsRemovedUnlessItsKubeletRuns(t *testing.T) {
 		if err := errors.Join(err, o.State.SaveIdentity(id)); err != nil {
 			t.Fatal(err)
 		}
-		hosts.AddNode("worker-2", corev1.ConditionTrue)
-		hosts.Serve("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/worker-2",
-			&coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: new(metav1.NewMicroTime(id.RestoredAt.Add(renewed)))}})
+		addNode(hosts, "worker-2", corev1.ConditionTrue)
+		renewLease(hosts, "worker-2", id.RestoredAt.Add(renewed))
 		v, err := o.Look(t.Context())
 		if err != nil || exitCode(v.Verdict()) != want {
 			t.Errorf("Lease renewed %s after the restore: verdict %v, error %v", renewed, v.Verdict(), err)
@@ -171,7 +184,7 @@ func TestNodeFromABackupIsRemovedUnlessItsKubeletRuns(t *testing.T) {
 func TestFailedVolumeQueryBlocksHostRemoval(t *testing.T) {
 	o, _, hosts := living(t)
 	o.Spec.Spec.Workers = nil
-	hosts.Fail("/api/v1/persistentvolumes", 100)
+	hosts.SetConditions(world.Conditions{Failures: map[string]int{"/api/v1/persistentvolumes": 100}})
 	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), "cannot check for local PersistentVolumes on "+worker) || len(hosts.Done()) > 0 {
 		t.Errorf("error %v, changes %q", err, hosts.Done())
 	}
@@ -180,8 +193,8 @@ func TestFailedVolumeQueryBlocksHostRemoval(t *testing.T) {
 // The Node is visible only to a query that succeeds after the two that planned the run have failed.
 func TestRunPlansAgainWhenTheAPIRecovers(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.AddNode("worker-2", corev1.ConditionTrue)
-	hosts.Fail("/api/v1/nodes", 2)
+	addNode(hosts, "worker-2", corev1.ConditionTrue)
+	hosts.SetConditions(world.Conditions{Failures: map[string]int{"/api/v1/nodes": 2}})
 	if _, err := o.Up(t.Context()); exitCode(err) != 5 {
 		t.Errorf("error %v, want exit code 5", err)
 	}
@@ -190,7 +203,7 @@ func TestRunPlansAgainWhenTheAPIRecovers(t *testing.T) {
 func TestUnknownDeletionsFailTheRun(t *testing.T) {
 	o, _, hosts := living(t)
 	o.Only = "obsolete"
-	hosts.Fail("/api/v1/nodes", 100)
+	hosts.SetConditions(world.Conditions{Failures: map[string]int{"/api/v1/nodes": 100}})
 	_, err := o.Up(t.Context())
 	if err == nil {
 		t.Fatal("the run succeeded without querying the API")
@@ -199,8 +212,7 @@ func TestUnknownDeletionsFailTheRun(t *testing.T) {
 }
 
 func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
-	o, p, hosts := living(t)
-	hosts.Snapshots()
+	o, p, _ := living(t)
 	valid, err := os.ReadFile(o.Spec.File)
 	if err != nil {
 		t.Fatal(err)
@@ -231,8 +243,7 @@ func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
 }
 
 func TestFailedUploadNamesTheLocalSnapshot(t *testing.T) {
-	o, _, hosts := living(t)
-	hosts.Snapshots()
+	o, _, _ := living(t)
 	o.Copies = refusing{}
 	_, err := o.Backup(t.Context(), nil)
 	local, _ := backup.List(o.State)

@@ -14,7 +14,7 @@ import (
 // TestATriageWithoutAnAPISaysWhereToLook, and one without a cluster, too.
 func TestATriageWithoutAnAPISaysWhereToLook(t *testing.T) {
 	o, _, hosts := living(t)
-	hosts.Stop(0)
+	hosts.Stop(cp)
 	target := triage.Target{Kind: "deployment", Namespace: "shop", Name: "web"}
 	if _, err := o.Triage(t.Context(), target); err == nil || !strings.Contains(err.Error(), "; check the cluster's health: clusterctl status "+o.Spec.Path) {
 		t.Errorf("error %v", err)
@@ -28,7 +28,7 @@ func TestATriageWithoutAnAPISaysWhereToLook(t *testing.T) {
 func TestAWorkloadsAddressesAreAskedFromHosts(t *testing.T) {
 	o, _, _ := living(t)
 	err := o.withCluster(t.Context(), func(e *engine.Env) error {
-		n, pod := network{e}, netip.MustParseAddr("10.0.0.2")
+		n, pod := network{e}, netip.MustParseAddr("10.240.0.2")
 		if err := n.Connect(t.Context(), worker, netip.AddrPortFrom(pod, components.KubeletPort)); err != nil {
 			t.Errorf("a port where somebody listens: %v", err)
 		}

@@ -21,7 +21,6 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components"
-	"clusterctl/components/bundle"
 	"clusterctl/components/resource"
 	"clusterctl/e2e/golden"
 	"clusterctl/e2e/sim"
@@ -41,14 +40,20 @@ type reviewedCluster struct {
 	files      []resource.File // of cp-1
 }
 
-func newReviewedCluster(t *testing.T, version string) *reviewedCluster {
+// newEmptyHosts returns a reviewedCluster before its first up.
+func newEmptyHosts(t *testing.T, version string) *reviewedCluster {
 	t.Helper()
 	dir := t.TempDir()
 	t.Setenv("CLUSTERCTL_CACHE", filepath.Join(dir, "cache"))
 	t.Setenv("SSH_AUTH_SOCK", "")
-	hosts, err := sim.Listen(t.Context(), 3)
+	hosts, err := sim.Listen(t.Context(), "../../..", t.TempDir(), "cp-1", "worker-1", "worker-2")
 	noError(t, err)
+	hosts.Tick = 5 * time.Millisecond
 	t.Cleanup(hosts.Close)
+	for _, v := range []string{"v1.36.8", "v1.37.3"} {
+		_, err := sim.WriteTinyBundle(filepath.Join(dir, "cache", "bundles"), v, sim.Arch)
+		noError(t, err)
+	}
 	_, err = sshkey.Make(filepath.Join(dir, "key"), "test")
 	noError(t, err)
 	c := &reviewedCluster{t: t, hosts: hosts, path: filepath.Join(dir, "dev.yaml"), text: fmt.Sprintf(`apiVersion: clusterctl/v1alpha1
@@ -57,27 +62,34 @@ metadata: {name: dev}
 spec:
   kubernetes: {version: %s, kubeletConfig: {maxPods: 110}}
   provider: {ssh: {insecureHostKey: true, user: root, keyPath: %s/key}}
-  controlPlane: {hosts: [{name: cp-1, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.1}]}
+  addons: {metrics: none}
+  controlPlane: {hosts: %s}
   workers:
   - name: default
     labels: {tier: web}
-    hosts:
-    - {name: worker-1, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.2}
-    - {name: worker-2, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.3}
-`, version, dir, hosts.Port(0), hosts.Port(1), hosts.Port(2))}
+    hosts: %s
+`, version, dir, hosts.Hosts("cp-1"), hosts.Hosts("worker-1", "worker-2"))}
 	c.edit("", "")
+	return c
+}
+
+func newReviewedCluster(t *testing.T, version string) *reviewedCluster {
+	t.Helper()
+	c := newEmptyHosts(t, version)
 	s := c.open()
 	defer s.Close()
 	inv, err := s.Provider.Inventory(t.Context(), s.Spec)
 	noError(t, err)
-	built, err := s.Bundle(version, "amd64")
+	built, err := s.Bundle(version, sim.Arch)
 	noError(t, err)
 	created := time.Now().Add(-time.Minute) // A reissued certificate then always has other renewal dates.
 	prepared, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s.Spec, Inventory: inv, State: s.State, Bundle: built, Now: created, Rand: rand.Reader})
-	noError(t, err)
-	machine, err := sim.Machine("../../..")
-	noError(t, err, prepared.Save(s.State), hosts.Become(t.Context(), prepared.Cluster, machine))
-	hosts.ReportProcesses()
+	noError(t, err, prepared.Save(s.State))
+	var out strings.Builder
+	if code := Execute(t.Context(), []string{"up", c.path, "--yes"}, Streams{In: strings.NewReader(""), Out: &out, Err: &out}); code != 0 {
+		t.Fatal(out.String())
+	}
+	c.hosts.Forget()
 	wants, err := engine.Wants(prepared.Cluster, phases.Up())
 	noError(t, err)
 	for _, w := range wants {
@@ -97,7 +109,6 @@ func (c *reviewedCluster) edit(from, to string) {
 	noError(c.t, os.WriteFile(c.path, []byte(c.text), 0o600))
 }
 
-// open returns a session whose bundles have only a manifest.
 func (c *reviewedCluster) open() *session {
 	c.t.Helper()
 	loaded, err := spec.Load(c.path)
@@ -105,14 +116,6 @@ func (c *reviewedCluster) open() *session {
 	o := &clusterOptions{ctx: c.t.Context(), streams: Streams{Out: io.Discard, Err: io.Discard}, log: slog.New(slog.DiscardHandler), parallel: 4, format: view.Text}
 	s, err := o.session(loaded)
 	noError(c.t, err)
-	s.Bundle = func(version, arch string) (*bundle.Bundle, error) {
-		dir := c.t.TempDir()
-		b, err := sim.WriteBundle(dir, version, arch)
-		if err != nil {
-			return nil, err
-		}
-		return bundle.Describe(dir, b.Manifest), nil
-	}
 	return s
 }
 
@@ -143,25 +146,25 @@ func (c *reviewedCluster) installChart(deployed, wanted string) {
 	dir := filepath.Join(filepath.Dir(c.path), "shop")
 	noError(c.t, os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "Chart.yaml"), []byte(chart), 0o600))
 	c.t.Setenv("SHOP_LOGIN", "new-canary")
-	c.edit("  workers:\n", "  addons: {charts: [{name: shop, chart: shop, namespace: default, values: "+wanted+", secretValues: {login: SHOP_LOGIN}}]}\n  workers:\n")
+	c.edit("addons: {", "addons: {charts: [{name: shop, chart: shop, namespace: default, values: "+wanted+", secretValues: {login: SHOP_LOGIN}}], ")
 	revision := `{"name": "shop", "namespace": "default", "version": 1, "info": {"status": "deployed"}, "config": ` + deployed +
 		`, "chart": {"metadata": {"name": "shop", "version": "1.0.0"}}}`
-	c.hosts.Serve("/api/v1/namespaces/default/secrets", &corev1.SecretList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "SecretList"}, Items: []corev1.Secret{{
-		ObjectMeta: metav1.ObjectMeta{Name: "sh.helm.release.v1.shop.v1", Labels: map[string]string{
+	c.hosts.Store("cp-1", &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "sh.helm.release.v1.shop.v1", Labels: map[string]string{
 			"name": "shop", "owner": "helm", "clusterctl/revision": "1", "clusterctl/secret-paths": resource.SumStrings("1", "login")[:40],
 			"clusterctl/chart": resource.SumStrings("Chart.yaml", resource.Sum([]byte(chart)))[:40],
 		}},
 		Data: map[string][]byte{"release": []byte(base64.StdEncoding.EncodeToString([]byte(revision)))},
-	}}})
+	})
 }
 
-func (c *reviewedCluster) editFile(host int, path, from, to string) {
+func (c *reviewedCluster) editFile(host, path, from, to string) {
 	c.t.Helper()
-	text := c.hosts.File(host, path)
+	text := c.hosts.Read(host, path)
 	if !strings.Contains(text, from) {
 		c.t.Fatalf("%s lacks %q", path, from)
 	}
-	c.hosts.WriteFile(host, path, strings.Replace(text, from, to, 1))
+	c.hosts.Write(host, path, strings.Replace(text, from, to, 1), 0)
 }
 
 func TestPlanShowsWhatChanges(t *testing.T) {
@@ -181,12 +184,12 @@ func TestPlanShowsWhatChanges(t *testing.T) {
 		{name: "chart-value", change: func(c *reviewedCluster) {
 			c.installChart(`{"replicas": 1, "image": {"tag": "1.4.0"}, "login": "old-canary"}`, "{replicas: 3, image: {tag: 1.5.0}}")
 		}},
-		{name: "removed-worker", change: func(c *reviewedCluster) { c.edit("    - {name: worker-2", "    # {name: worker-2") }},
+		{name: "removed-worker", change: func(c *reviewedCluster) { c.edit(c.hosts.Hosts("worker-1", "worker-2"), c.hosts.Hosts("worker-1")) }},
 		{name: "version", version: "v1.36.8", reads: 3, change: func(c *reviewedCluster) { c.edit("v1.36.8", "v1.37.3") }},
 		{name: "edited-file", reads: 2, change: func(c *reviewedCluster) {
-			c.editFile(0, "/etc/systemd/system/kube-apiserver.service", "--profiling=false", "--profiling=true --v=6")
-			c.editFile(1, "/etc/containerd/config.toml", `"overlayfs"`, `"native"`)
-			c.hosts.Chmod(0, components.ServiceKeyPath, 0o644)
+			c.editFile("cp-1", "/etc/systemd/system/kube-apiserver.service", "--profiling=false", "--profiling=true --v=6")
+			c.editFile("worker-1", "/etc/containerd/config.toml", `"overlayfs"`, `"native"`)
+			c.hosts.Write("cp-1", components.ServiceKeyPath, c.hosts.Read("cp-1", components.ServiceKeyPath), 0o644)
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -198,7 +201,7 @@ func TestPlanShowsWhatChanges(t *testing.T) {
 				golden.Check(t, name+".md", c.render(p, view.Markdown, false))
 				golden.Check(t, name+".json", c.render(p, view.JSON, false))
 			}
-			if got := c.hosts.Reads(); got != tt.reads {
+			if got := c.hosts.Runs("contents"); got != tt.reads {
 				t.Errorf("%d round trips for file contents, want %d", got, tt.reads)
 			}
 		})
@@ -213,7 +216,7 @@ func TestPlanShowsNoSecrets(t *testing.T) {
 	secrets := []string{"canary"}
 	for _, f := range c.files {
 		extra := "\nEnvironment=HTTPS_PROXY=http://jo:canary@proxy:3128 ANYTHING=canary\nExecStart=/bin/a --token=canary\n[host.header]\nAuthorization = \"Basic canary\"\n"
-		live := c.hosts.File(0, f.Path)
+		live := c.hosts.Read("cp-1", f.Path)
 		switch filepath.Ext(f.Path) {
 		case ".yaml":
 			live += "password: canary\n"
@@ -222,7 +225,7 @@ func TestPlanShowsNoSecrets(t *testing.T) {
 		default:
 			live += extra
 		}
-		c.hosts.WriteFile(0, f.Path, live)
+		c.hosts.Write("cp-1", f.Path, live, 0)
 		if f.Secret {
 			secrets = append(secrets, regexp.MustCompile(`[A-Za-z0-9+/]{40,}`).FindAllString(string(f.Content), -1)...)
 		}
@@ -241,16 +244,13 @@ func TestPlanShowsNoSecrets(t *testing.T) {
 			}
 		}
 	}
-	if c.hosts.Reads() != 1 || len(secrets) < 20 {
-		t.Errorf("%d round trips for file contents, %d secrets", c.hosts.Reads(), len(secrets))
+	if c.hosts.Runs("contents") != 1 || len(secrets) < 20 {
+		t.Errorf("%d round trips for file contents, %d secrets", c.hosts.Runs("contents"), len(secrets))
 	}
 }
 
 func TestFirstPlanFitsAScreen(t *testing.T) {
-	c := newReviewedCluster(t, "v1.37.3")
-	machine, err := sim.Machine("../../..")
-	noError(t, err, os.RemoveAll(filepath.Join(filepath.Dir(c.path), ".clusterctl")))
-	c.hosts.Reinstall(machine)
+	c := newEmptyHosts(t, "v1.37.3")
 	p := c.plan()
 	got := c.render(p, view.Text, false)
 	head, _, _ := strings.Cut(got, "\nCluster dev: ") // The counts change with every new file.

@@ -111,6 +111,9 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 partition:cp-1 job:repair=0 reboot:w-1=0",
 		"found:3 partition:w-1 months revoke:kubeconfig=0 heal up=0",
 		"found:1 revoke:kubeconfig@8",
+		"found:1 rotate:service-account-key older-state grow shrink:cp-3",
+		"found:3 lose-majority:cp-2 repair lose-state",
+		"found:1 power-off:cp-1 lose-state lose-state",
 		"found:3 lose-state older-state shrink:cp-1",
 		"found:1 grow shrink:cp-2@5:partition:w-1 heal revoke:state=0",
 		"found:1 grow shrink:cp-2@5:partition:w-1 heal restore=0",
@@ -157,7 +160,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 
 func TestHistorySyntax(t *testing.T) {
 	for seed := range uint64(1000) {
-		must(t, history.Validate(history.Generate(seed, length)))
+		must(t, history.Validate(history.WithNetworkFaults(seed, history.Generate(seed, length))))
 	}
 	for _, actions := range []string{"grow", "found:3 backup", "found:3 replace:nosuch", "found:1 grow@x", "found:1 up@3:explode"} {
 		if history.Validate(strings.Fields(actions)) == nil {

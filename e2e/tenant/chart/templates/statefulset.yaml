@@ -14,8 +14,6 @@ spec:
   template:
     metadata:
       labels: {app: tenant}
-      annotations:
-        revision: {{ .Values.revision | quote }}
     spec:
       automountServiceAccountToken: true # A CA rotation restarts only the pods that mount the CA.
       enableServiceLinks: false
