@@ -81,9 +81,11 @@ func (v View) outage() *advice.Outage {
 	}
 	out, intact, stopped, crashed, unknown := &advice.Outage{}, 0, 0, 0, 0
 	for _, h := range members {
+		m, _ := model.Etcd.Members.Find(h.Name, cluster.PeerURL(h))
 		switch status := model.Hosts[h.Name]; {
 		case v.observed.Down[h.Name]:
 			out.Down = append(out.Down, h.Name)
+		case model.Etcd.Members != nil && !m.Voter: // Starting a learner does not restore the quorum.
 		case status.Reach == cluster.Unreachable:
 			unknown++
 		case status.Reach == cluster.Absent: // The provider can start a stopped machine.
@@ -98,6 +100,9 @@ func (v View) outage() *advice.Outage {
 		}
 	}
 	voters := max(len(members), len(model.Before.Members()))
+	if model.Etcd.Members != nil {
+		voters = len(model.Etcd.Members.Voters())
+	}
 	out.Startable = 2*intact > voters
 	onlyStopped := stopped > 0 && 2*(intact-crashed) > voters
 	if !onlyStopped && (unknown == 0 || 2*(intact+unknown) <= voters) {

@@ -124,3 +124,16 @@ func encryptionKeys(text []byte) (keys []pki.EncryptionKey, ok bool) {
 	}
 	return append(keys, services...), len(keys) > 0
 }
+
+func (m machine) trustsSeveralKeys() bool {
+	return bytes.Count(m.files[components.ServicePubPath], []byte("-----BEGIN")) > 1
+}
+
+// rotatesWith reports whether two control planes trust each other's service account keys, as in an interrupted rotation.
+func (m machine) rotatesWith(other machine) bool {
+	trusts := func(a, b machine) bool {
+		account, err := pki.OwnServiceAccount(b.files[components.ServiceKeyPath])
+		return err == nil && bytes.Contains(a.files[components.ServicePubPath], account.PublicPEM)
+	}
+	return trusts(m, other) && trusts(other, m)
+}

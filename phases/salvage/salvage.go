@@ -94,7 +94,7 @@ func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 			return nil, remedy.Refuse("%s and %s belong to different clusters", first.Name, m.Name)
 		case len(m.files[savedManifest]) > 0:
 			return nil, remedy.Refuse("%s has an open adoption, whose record existed only in the lost state", m.Name)
-		case !bytes.Equal(m.files[components.ServiceKeyPath], first.files[components.ServiceKeyPath]):
+		case !bytes.Equal(m.files[components.ServiceKeyPath], first.files[components.ServiceKeyPath]) && !m.rotatesWith(first):
 			return nil, remedy.Refuse("%s differs between %s and %s; %s", components.ServiceKeyPath, first.Name, m.Name, remedy.Text("copy the correct file to all control-plane hosts"))
 		}
 		if err := m.addKeys(&out.Keys); err != nil {
@@ -112,8 +112,8 @@ func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 	}
 	out.Notes = []string{"these parts of the state cannot be recovered: the run history, local backups, encryption keys that only older backups use, and the records of removed hosts and unfinished revocations"}
 	out.Notes = append(out.Notes, string(remedy.Text("keep removed control-plane and etcd hosts off, or erase them; if they were unreachable during a restore, they can return as a second cluster")))
-	if bytes.Count(first.files[components.ServicePubPath], []byte("-----BEGIN")) > 1 {
-		out.Notes = append(out.Notes, "a rotation of the service account key is unfinished; tokens that the previous key signed will stop working")
+	if slices.ContainsFunc(planes, machine.trustsSeveralKeys) {
+		out.Notes = append(out.Notes, "a rotation of the service account key is unfinished; only the signing key of "+first.Name+" is kept, so tokens that another key signed will stop working")
 	}
 	return out, nil
 }

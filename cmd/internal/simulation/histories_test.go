@@ -111,6 +111,8 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 partition:cp-1 job:repair=0 reboot:w-1=0",
 		"found:3 partition:w-1 months revoke:kubeconfig=0 heal up=0",
 		"found:1 revoke:kubeconfig@8",
+		"found:etcd revoke:state@103:power-off:cp-2 older-state",
+		"found:etcd replace:etcd-3@22:lose-disk:etcd-1",
 		"found:1 rotate:service-account-key older-state grow shrink:cp-3",
 		"found:3 lose-majority:cp-2 repair lose-state",
 		"found:1 power-off:cp-1 lose-state lose-state",
