@@ -48,6 +48,8 @@ func (p *Player) actLively(action string) {
 	switch {
 	case action == "job:backup" || name == "revoke" && slices.Contains(Workers, bad):
 		p.broken("backups and revocations succeed under a tolerated fault", detail)
+	case action == "remove:"+bad && bad != volumeHost || name == "shrink" && slices.Contains(p.layout.voters, bad) && !slices.Contains(*p.spec.members(), bad):
+		p.broken("the removal of the faulty host succeeds", detail)
 	case changed && p.last.Code != skipped:
 		p.broken("a command that fails under a tolerated fault changes nothing", detail)
 	case p.last.Code != refused && action != "remove:"+volumeHost && !strings.Contains(verdict, bad):

@@ -10,9 +10,9 @@ import (
 
 // TestLivenessUnderEachToleratedFault plays every command under every fault of one host.
 func TestLivenessUnderEachToleratedFault(t *testing.T) {
-	for _, fault := range []string{"power-off", "partition", "lose-login"} {
+	for _, fault := range []string{"power-off", "destroy", "partition", "lose-login"} {
 		for _, host := range []string{"w-1", "cp-1"} {
-			for command := range strings.FieldsSeq("configure upgrade job:backup job:certificates job:repair rotate:etcd revoke:kubeconfig reboot:w-2 replace:" + host) {
+			for command := range strings.FieldsSeq("configure upgrade job:backup job:certificates job:repair rotate:etcd revoke:kubeconfig reboot:w-2 remove:w-1 shrink:cp-2 replace:" + host) {
 				actions := []string{"found:3", fault + ":" + host, command}
 				t.Run(strings.Join(actions[1:], ","), func(t *testing.T) {
 					t.Parallel()

@@ -42,6 +42,21 @@ func TestMembershipChangesKeepTheQuorumAndTheData(t *testing.T) {
 	}
 }
 
+func TestSwapOfAFaultyControlPlaneAllowsARevocation(t *testing.T) {
+	for _, fault := range []history.Fault{history.Destroy, history.Partition, history.LoseLogin} {
+		t.Run(string(fault), func(t *testing.T) {
+			scenario(t, func(_ *testing.T, s *site) {
+				s.reach(three + " w-1")
+				s.Inflict(fault, "cp-1")
+				s.Pass(time.Minute)
+				s.reach("cp-2 cp-3 cp-4 w-1")
+				s.requireMembers("cp-2 cp-3 cp-4")
+				s.exits(0, "certs revoke --yes --leaked kubeconfig")
+			})
+		})
+	}
+}
+
 func TestSwapOfTheOnlyControlPlaneReadsTheOutgoingAPI(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.layOut("cp-1 w-1")
