@@ -26,7 +26,7 @@ func (v *validator) checkEtcdHosts() {
 	case provider.SSH == nil && v.isSet(hosts):
 		v.add(hosts, "is supported only with the ssh provider", "set spec.etcd.replicas instead")
 	case v.isSet(hosts):
-		v.checkMembers(hosts, len(v.c.Spec.Etcd.Hosts), "etcd hosts")
+		v.checkMembers(hosts, len(v.c.Spec.Etcd.Hosts), "etcd hosts", true)
 	}
 	for i, h := range v.c.Spec.Etcd.Hosts {
 		if len(h.Labels) > 0 {
@@ -42,12 +42,12 @@ func (v *validator) checkEtcdHosts() {
 }
 
 // checkMembers checks how many hosts there are that run etcd.
-func (v *validator) checkMembers(path *field.Path, n int, what string) {
+func (v *validator) checkMembers(path *field.Path, n int, what string, runEtcd bool) {
 	if n == 1 || n == 3 || n == 5 {
 		return
 	}
 	message := "must have 1, 3 or 5 " + what + ", got " + strconv.Itoa(n)
-	if n > 0 && n%2 == 0 {
+	if n > 0 && n%2 == 0 && runEtcd {
 		message += ": an even number of etcd members adds no fault tolerance"
 	}
 	v.add(path, message, "")
