@@ -51,7 +51,7 @@ spec:
 		if t.Log(planes[i], seen); err != nil || seen.Writes == 0 || seen.Failed > 1 || seen.Lost > 0 {
 			t.Errorf("%s: %v; error %v", planes[i], seen, err)
 		}
-		c.Shell(t, planes[i], "[ ! -e /run/clusterctl-etcd-avoid ] && ! journalctl --quiet --unit=clusterctl-etcd-balancer | grep 'Cut the connections'")
+		c.Shell(t, planes[i], fmt.Sprintf("[ ! -e /run/clusterctl-etcd-avoid ] && ! journalctl --quiet --since=@%d --unit=clusterctl-etcd-balancer | grep 'Cut the connections'", began.Unix()))
 	}
 
 	c.Edit(t, "replicas: 3", "replicas: 1")
