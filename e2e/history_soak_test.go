@@ -174,6 +174,9 @@ func TestHistoryOfReferenceOnRealHosts(t *testing.T) {
 }
 
 func TestHistoryOfNetworkFaultsOnRealHosts(t *testing.T) {
-	t.Log(playOnRealHosts(t, strings.Fields(`found:1 break-network:routes:cp-1 break-network:neighbors:w-1 break-network:rules:w-2 up
-		break-network:link:w-1 break-network:bridge:cp-1 break-network:subnet:w-2 up move:w-1 restart:flanneld:w-2 up delete:w-2 delete:dns-service destroy:w-1`)))
+	trace := playOnRealHosts(t, strings.Fields(`found:1 break-network:routes:cp-1 break-network:neighbors:w-1 break-network:rules:w-2 up
+		break-network:link:w-1 break-network:bridge:w-2 break-network:subnet:cp-1 up move:w-1 restart:flanneld:w-2 up delete:w-2 delete:dns-service destroy:w-1`))
+	if strings.Count(trace, " up=0") != 3 {
+		t.Errorf("an up has failed: %s", trace)
+	}
 }

@@ -115,7 +115,7 @@ func (p *Player) repair() {
 func (p *Player) converge() {
 	p.T.Log("the faults stop")
 	p.converging = true
-	p.recreateDestroyed()
+	p.edit(func(*settings) {}) // This recreates the destroyed machines of the spec.
 	p.heal()
 	for round := 0; ; round++ {
 		steps, healthy := p.doctor()
