@@ -50,6 +50,7 @@ func (p *Player) actLively(action string) {
 		p.broken("backups and revocations succeed under a tolerated fault", detail)
 	case action == "remove:"+bad && bad != volumeHost || name == "shrink" && slices.Contains(p.layout.voters, bad) && !slices.Contains(*p.spec.members(), bad):
 		p.broken("the removal of the faulty host succeeds", detail)
+	case action == "reboot:"+bad && p.faults[bad] == Partition: // The reboot could have been the repair.
 	case changed && p.last.Code != skipped:
 		p.broken("a command that fails under a tolerated fault changes nothing", detail)
 	case p.last.Code != refused && action != "remove:"+volumeHost && !strings.Contains(verdict, bad):

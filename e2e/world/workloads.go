@@ -56,7 +56,9 @@ func (db *database) budget(b *policyv1.PodDisruptionBudget) (s policyv1.PodDisru
 func (db *database) evict(p *corev1.Pod) error {
 	for _, b := range list[*policyv1.PodDisruptionBudget](db, "poddisruptionbudgets", p.Namespace, nil) {
 		if s, pods := db.budget(b); podReady(p) && s.DisruptionsAllowed == 0 && slices.Contains(pods, p) {
-			return apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
+			refusal := apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
+			refusal.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause, Message: "The disruption budget " + b.Name + " needs more healthy pods"}}
+			return refusal
 		}
 	}
 	db.terminate(p)

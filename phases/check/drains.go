@@ -8,9 +8,11 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/drain"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"
 )
 
@@ -44,7 +46,12 @@ func ForeseeStuck(ctx context.Context, e *engine.Env, nodes []string) []finding.
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
-	return foreseeStuck(ctx, e.Kube, e.Evacuation(""), nodes)
+	options, c := e.Evacuation(""), e.Cluster
+	if workers := c.Inventory.Workers(); len(workers) > 0 && len(c.InScope(workers)) == 0 && !*c.Spec.Spec.ControlPlane.Schedulable &&
+		len(c.Where(workers, func(s cluster.HostStatus) bool { return s.NodeReady || s.Reach == cluster.Standby })) == 0 {
+		options.Stranded = "the remaining workers are down: " + strings.Join(inventory.Inventory{Hosts: workers}.Names(), ", ")
+	}
+	return foreseeStuck(ctx, e.Kube, options, nodes)
 }
 
 func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options, nodes []string) []finding.Finding {
@@ -61,6 +68,9 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options
 				Remedy:  "relax the PodDisruptionBudget; if the budget is managed by a controller that relaxes it during drains (as Longhorn does), skip this check with spec.host.ignorePreflight: [budgets]"}
 			if p.Obstacle == drain.Overlapping {
 				f.Remedy = "change the selectors so that only one PodDisruptionBudget matches the pod"
+			}
+			if o.Stranded != "" && strings.HasSuffix(p.Why, o.Stranded) {
+				f.Remedy = "start one of these workers, or add another one to the spec"
 			}
 			if p.Unmanaged() {
 				f.Remedy = "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete"

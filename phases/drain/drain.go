@@ -48,6 +48,8 @@ type Options struct {
 	Ignore func(*corev1.Pod) bool
 	// UntilSilent ends the drain when the kubelet stops reporting, because no pod can terminate then.
 	UntilSilent bool
+	// Stranded tells Foresee why no replacement can start, unless it tolerates the control-plane taint. It may be empty.
+	Stranded string
 }
 
 // Pod is a pod that is still on the node, and why.

@@ -3,6 +3,7 @@ package drain
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -21,6 +22,7 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 		return nil, err
 	}
 	var out []Pod
+	evicted := map[string]int32{} // by PodDisruptionBudget
 	for _, p := range pods {
 		if o.Awaits(&p) && kube.RunsToCompletion(&p) {
 			continue
@@ -28,6 +30,12 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 		why, err := keeps(p, budgets)
 		if err != nil {
 			return nil, err
+		}
+		if over, _ := matching(p, budgets); why.text == "" && o.Stranded != "" && len(over) == 1 && ready(p) && !toleratesControlPlanes(p) { // keeps has reported any error.
+			name := p.Namespace + "/" + over[0].Name
+			if evicted[name]++; evicted[name] > over[0].Status.DisruptionsAllowed {
+				why = reason{fmt.Sprintf("PodDisruptionBudget %s needs a replacement for it, and %s", name, o.Stranded), Protected}
+			}
 		}
 		if why.text != "" {
 			out = append(out, Pod{Namespace: p.Namespace, Name: p.Name, UID: p.UID, Why: why.text, Obstacle: why.obstacle})
@@ -65,6 +73,10 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (reason, error)
 		}
 	}
 	return reason{}, nil
+}
+
+func toleratesControlPlanes(p corev1.Pod) bool {
+	return slices.ContainsFunc(p.Spec.Tolerations, func(t corev1.Toleration) bool { return t.Key == "" || t.Key == "node-role.kubernetes.io/control-plane" })
 }
 
 // matching returns the budgets that select a pod.

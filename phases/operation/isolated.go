@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"net"
+	"fmt"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/phases/check"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
@@ -27,17 +29,40 @@ func (o *Operation) withoutIsolatedWorkers(ctx context.Context) (undo func()) {
 		if err != nil {
 			return err
 		}
-		isolated = check.Isolated(ctx, e, nodes.Items)
+		isolated = check.Isolated(ctx, e, e.Cluster.Inventory.Workers(), nodes.Items)
 		return nil
 	})
+	return o.without(isolated)
+}
+
+// without makes the command treat isolated hosts as unreachable, until undo is called.
+func (o *Operation) without(isolated []inventory.Host) (undo func()) {
 	login := o.Login
 	o.Login = func(h inventory.Host) host.Host {
-		if h.Role == inventory.Worker && slices.ContainsFunc(isolated, func(other inventory.Host) bool { return other.Name == h.Name }) {
+		if slices.ContainsFunc(isolated, func(other inventory.Host) bool { return other.Name == h.Name }) {
 			return isolatedHost{h}
 		}
 		return login(h)
 	}
 	return func() { o.Login = login }
+}
+
+// skipIsolatedWorkers plans an up or a restore again without the isolated workers, as if they were unreachable.
+func (o *Operation) skipIsolatedWorkers(ctx context.Context, v *View, e *engine.Env) (err error) {
+	if v.run.Operation&(check.Up|check.Restore) == 0 || v.fresh || v.run.Adoption == cluster.Convert || slices.Contains(o.Spec.Spec.Host.IgnorePreflight, "isolated") {
+		return nil
+	}
+	v.isolated = nil
+	for _, h := range check.IsolatedInRun(ctx, o.checkInput(v, e)) {
+		if h.Role == inventory.Worker && h.Name != e.Cluster.Replace.Host {
+			v.isolated, v.left = append(v.isolated, h), append(v.left, fmt.Errorf("%s was skipped: %w", h.Name, isolatedHost{h}.err()))
+		}
+	}
+	if len(v.isolated) > 0 {
+		v.use(e, e.Cluster.Excluding(inventory.Inventory{Hosts: v.isolated}.Names()...))
+		v.Planned, err = engine.Plan(e.Cluster, o.requested(v.run.Runbook), e.Cluster.Facts)
+	}
+	return err
 }
 
 // isolatedHost fails like a host that is down.

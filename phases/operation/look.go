@@ -46,13 +46,14 @@ type View struct {
 	observed    cluster.Snapshot
 	contents    survey.Contents // of the files that the plan updates
 	withdrawals []withdrawal.Withdrawal
-	standby     map[string]bool // hosts that the autoscaler has stopped
-	absent      map[string]bool // hosts that do not run yet
-	unreached   bool            // no host is reachable, so only the infrastructure is planned
-	fresh       bool            // the run creates the cluster
-	left        []error         // why workers were skipped
-	previewed   bool            // the plan command shows the same steps
-	ailing      error           // of people's own add-ons; the cluster has all else
+	standby     map[string]bool  // hosts that the autoscaler has stopped
+	absent      map[string]bool  // hosts that do not run yet
+	unreached   bool             // no host is reachable, so only the infrastructure is planned
+	fresh       bool             // the run creates the cluster
+	isolated    []inventory.Host // the workers that skipIsolatedWorkers has found
+	left        []error          // why workers were skipped
+	previewed   bool             // the plan command shows the same steps
+	ailing      error            // of people's own add-ons; the cluster has all else
 }
 
 // Look asks the provider and the hosts, and compares. It changes nothing.
@@ -183,6 +184,9 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 	}
 	if v.refuseKubeadm() {
 		return nil
+	}
+	if err := o.skipIsolatedWorkers(ctx, v, e); err != nil {
+		return err
 	}
 	if v.run.inspect != nil {
 		found, err := v.run.inspect(ctx, v, e)

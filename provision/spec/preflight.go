@@ -90,7 +90,7 @@ func PreflightChecks() []PreflightCheck {
 		{"kubeadm-files", "no component uses a file that an adoption deletes or replaces"},
 		{"kubeadm-rollback", "the hosts have the images, files and certificates that a return to kubeadm needs"},
 		{"spec-files", "new hosts get the files that the components' settings name"},
-		{"isolated", "a node that will be restarted reaches an API server"},
+		{"isolated", "an unhealthy host reaches an API server or another etcd member"},
 		{"cni-rollout", "a change of the pod network stops at one node"},
 		{"pod-range", "the CNI assigns pod addresses within spec.network.podCIDR"},
 		{"pod-security", "Pod Security admission allows evicted pods to be recreated"},

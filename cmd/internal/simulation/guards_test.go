@@ -3,6 +3,7 @@ package simulation
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -138,14 +139,42 @@ func TestGuardRollsBackAPendingTrialFirst(t *testing.T) {
 
 func TestIsolatedHostStopsARolloutBeforeItsFirstChange(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
-		s.reach("cp-1 w-1 w-2")
-		s.Inflict(history.Partition, "w-1")
+		s.reach(three + " w-1 w-2")
+		s.Inflict(history.Partition, "cp-2")
 		s.Pass(time.Minute)
 		changes := s.record(`write|start|remove`)
 		s.edit("kubernetes: {", "kubernetes: {kubeletConfig: {maxPods: 99}, ")
-		s.exits(1, "up --yes", "w-1", "reaches no API server on another host", "repair the host's network, or remove the host from the spec")
+		s.exits(1, "up --yes", "cp-2", "reaches no API server on another host", "repair the host's network, or remove the host from the spec")
 		if len(*changes) > 0 {
 			t.Errorf("the refused run has made changes: %q", *changes)
 		}
+	})
+}
+
+func TestIsolatedWorkerIsSkipped(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1 w-2")
+		s.Inflict(history.Partition, "w-1")
+		s.Pass(time.Minute)
+		changes := s.record(`: restart kubelet`)
+		s.edit("kubernetes: {", "kubernetes: {kubeletConfig: {maxPods: 99}, ")
+		s.exits(4, "up --yes", "w-1 was skipped", "the node is NotReady and reaches no API server")
+		if want := []string{"cp-1: restart kubelet.service", "w-2: restart kubelet.service"}; !slices.Equal(*changes, want) {
+			t.Errorf("changes %q, want %q", *changes, want)
+		}
+	})
+}
+
+func TestRemovalOfTheLastWorkingWorkerIsRefusedForItsBudgets(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1 w-2")
+		must(t, history.Deploy(t.Context(), s.api("cp-1"), "default", "web", 2))
+		s.Pass(10 * time.Second)
+		s.Inflict(history.PowerOff, "w-2")
+		s.Pass(time.Minute)
+		s.layOut("cp-1 w-2")
+		s.exits(1, "up --yes", "the remaining workers are down: w-2", "start one of these workers, or add another one to the spec")
+		s.layOut("cp-1 w-2 w-3")
+		s.exits(4, "up --yes", "w-2 was skipped")
 	})
 }

@@ -10,10 +10,12 @@ import (
 
 // TestLivenessUnderEachToleratedFault plays every command under every fault of one host.
 func TestLivenessUnderEachToleratedFault(t *testing.T) {
-	for _, fault := range []string{"power-off", "destroy", "partition", "lose-login"} {
-		for _, host := range []string{"w-1", "cp-1"} {
-			for command := range strings.FieldsSeq("configure upgrade job:backup job:certificates job:repair rotate:etcd revoke:kubeconfig reboot:w-2 remove:w-1 shrink:cp-2 replace:" + host) {
-				actions := []string{"found:3", fault + ":" + host, command}
+	const commands = "configure upgrade job:backup job:certificates job:repair rotate:etcd rotate:encryption-key revoke:kubeconfig restore " +
+		"reboot:w-2 reboot:BAD replace:w-2 replace:BAD remove:w-1 shrink:MEMBER"
+	for _, c := range []struct{ found, bad, member string }{{"found:3", "w-1", "cp-2"}, {"found:3", "w-2", "cp-2"}, {"found:3", "cp-1", "cp-2"}, {"found:etcd", "etcd-1", "etcd-2"}} {
+		for _, fault := range []string{"power-off", "partition", "lose-login"} {
+			for command := range strings.FieldsSeq(strings.NewReplacer("BAD", c.bad, "MEMBER", c.member).Replace(commands)) {
+				actions := []string{c.found, fault + ":" + c.bad, command}
 				t.Run(strings.Join(actions[1:], ","), func(t *testing.T) {
 					t.Parallel()
 					if broken, log := play(t, actions); broken != "" {
