@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -33,6 +34,13 @@ spec:
 	}
 	const compact = `revision=$(%[1]s del --prefix /unused -w fields | sed -n 's/^"Revision" : //p') && %[1]s compact --physical --command-timeout=1m "$revision"`
 	c.Shell(t, planes[0], fmt.Sprintf(compact, components.Etcdctl))
+	for _, name := range planes { // The compaction stalls each member for seconds.
+		harness.Eventually(t, 2*time.Minute, name+" has finished the compaction", func(ctx context.Context) error {
+			_, err := c.TryShell(ctx, name, fmt.Sprintf(`[ "$(%[1]s endpoint status -w fields | sed -n 's/^"DBSizeInUse" : //p')" -lt 500000000 ] &&
+for i in $(seq 50); do %[1]s endpoint health --command-timeout=300ms || exit; done`, components.Etcdctl))
+			return err
+		})
+	}
 
 	var probes []*load.Probe
 	for _, name := range planes {
@@ -41,7 +49,7 @@ spec:
 	began := time.Now()
 	r := c.CLI(t, "etcd", "defrag", c.Spec, "--yes").Exits(t, 0)
 	ended := time.Now()
-	if t.Log(r.Stdout, r.Stderr); strings.Count(r.Stderr, "defragment the etcd database") < len(planes) || strings.Contains(r.Stderr, "may fail") {
+	if t.Log(r.Stdout, r.Stderr); strings.Count(r.Stdout, " MiB\n") != len(planes) || strings.Contains(r.Stderr, "may fail") {
 		t.Error("want that every member is defragmented without clients")
 	}
 	for i, p := range probes {
