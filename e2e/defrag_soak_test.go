@@ -44,7 +44,7 @@ for i in $(seq 50); do %[1]s endpoint health --command-timeout=300ms || exit; do
 
 	var probes []*load.Probe
 	for _, name := range planes {
-		probes = append(probes, load.StartProbe(t.Context(), c.BalancedClient(t, name), 10*time.Second))
+		probes = append(probes, load.StartProbe(t.Context(), c.BalancedClient(t, name), 1500*time.Millisecond))
 	}
 	began := time.Now()
 	r := c.CLI(t, "etcd", "defrag", c.Spec, "--yes").Exits(t, 0)
