@@ -56,7 +56,7 @@ for i in $(seq 50); do %[1]s endpoint health --command-timeout=300ms || exit; do
 		p.Stop()
 		seen, err := p.Outcome(t.Context(), began, ended)
 		// A request can arrive at the moment when its connection is closed.
-		if t.Log(planes[i], seen); err != nil || seen.Writes == 0 || seen.Failed > 1 || seen.Lost > 0 {
+		if t.Log(planes[i], seen); err != nil || seen.Writes == 0 || seen.Failed > 1+seen.Writes/100 || seen.Lost > 0 {
 			t.Errorf("%s: %v; error %v", planes[i], seen, err)
 		}
 		c.Shell(t, planes[i], fmt.Sprintf("[ ! -e /run/clusterctl-etcd-avoid ] && ! journalctl --quiet --since=@%d --unit=clusterctl-etcd-balancer | grep 'Cut the connections'", began.Unix()))

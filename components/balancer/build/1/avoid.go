@@ -31,6 +31,9 @@ func (p *pool) avoid(name string) (remain bool) {
 	defer p.mu.Unlock()
 	replaced := slices.ContainsFunc(p.members, func(m *member) bool { return m.Name != name && m.ready && !p.fenced(m) })
 	for _, m := range p.members {
+		if m.avoided && m.Name != name {
+			m.recent = nil // Its pause was planned, and must not cost it the clients that the next member loses.
+		}
 		if m.avoided = m.Name == name; !m.avoided || !replaced {
 			continue
 		}

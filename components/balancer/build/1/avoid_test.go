@@ -36,8 +36,8 @@ func TestAvoidedMemberLosesOnlyIdleConnections(t *testing.T) {
 	if remain := p.avoid("a"); !remain || !idle.cut || busy.cut || names(p.candidates()) != "b a" {
 		t.Errorf("remain %t, idle cut %t, busy cut %t, candidates %s", remain, idle.cut, busy.cut, names(p.candidates()))
 	}
-	if p.avoid(""); names(p.candidates()) != "a b" {
-		t.Error("the member is still avoided")
+	if p.avoid(""); names(p.candidates()) != "a b" || len(local.recent) > 0 {
+		t.Error("the member is still avoided, or its pause still counts")
 	}
 }
 

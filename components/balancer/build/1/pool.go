@@ -134,7 +134,7 @@ func (p *pool) unfit(m *member) string {
 		return "it has missed a restore"
 	case slices.ContainsFunc(p.members, func(o *member) bool { return o.replaces(&m.health) }):
 		return "it fails its checks, and another backend passes them"
-	case slices.ContainsFunc(p.members, func(o *member) bool { return o.outpaces(&m.health) }):
+	case slices.ContainsFunc(p.members, func(o *member) bool { return !o.avoided && o.outpaces(&m.health) }):
 		return "it stalls most of the time, and another member does not"
 	}
 	return ""
