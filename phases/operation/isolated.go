@@ -3,8 +3,8 @@ package operation
 import (
 	"context"
 	"errors"
-	"net"
 	"fmt"
+	"net"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
