@@ -47,7 +47,7 @@ type Violation struct {
 var (
 	AnnouncesOutage        = regexp.MustCompile(`API downtime: +[^n ]|API will be unavailable`)
 	AnnouncesRestore       = regexp.MustCompile(`etcd is restored from a backup`)
-	AnnouncesRevokedTokens = regexp.MustCompile(`invalidates all service account tokens|tokens that another key signed will stop working`)
+	AnnouncesRevokedTokens = regexp.MustCompile(`invalidates all service account tokens|tokens that (another key|the new key has) signed will stop working`)
 	AnnouncesDowngrade     = regexp.MustCompile(`Kubernetes: +v\S+ -> v\S+\n(.*\n)+.*etcd is restored from a backup`)
 )
 

@@ -112,7 +112,7 @@ func (o *Operation) saveKeys(ctx context.Context) error {
 
 // rotator returns a Rotator that runs up for each stage and stores the result of the latest run in last.
 func (o *Operation) rotator(last **Result) *rotation.Rotator {
-	return &rotation.Rotator{Spec: o.Spec, State: o.State, Inspect: o.withClients, Progress: o.Person.Progress,
+	return &rotation.Rotator{Spec: o.Spec, State: o.State, Inspect: o.withClients, Progress: o.Person.Progress, ResumesRollback: o.repeatsUnfinishedRun("--rollback"),
 		BeforeRestart: func(ctx context.Context, clients *access.Clients, to event.Sink) error {
 			return o.guard(clients, to).Hold(ctx, "pods")
 		},

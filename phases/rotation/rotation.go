@@ -38,6 +38,8 @@ type Rotator struct {
 	// Inspect connects to the cluster with the stored keys.
 	Inspect  func(context.Context, func(*access.Clients) error) error
 	Progress func() (to event.Sink, stop func())
+	// ResumesRollback is set after an interrupted rollback, which may not have reached its pause.
+	ResumesRollback bool
 
 	confirmed bool // the user confirmed an earlier stage
 }
@@ -285,6 +287,9 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			change = inputs.KeyChange{Apply: func(s *pki.Secrets, _ inputs.Sources) error { return s.Back(m) }, Notes: []string{fmt.Sprintf(map[pki.Stage]string{
 				pki.Switched: "%s: switching back to the previous key; both keys stay trusted until the rollback finishes", pki.Introduced: "%s: rolling back the rotation; the new key will no longer be trusted",
 			}[stage], m.Title())}}
+			if stage == pki.Introduced && m == pki.ServiceAccountKeys {
+				change.Notes = append(change.Notes, "any tokens that the new key has signed will stop working")
+			}
 		}
 		if err := o.Up(ctx, change, o.confirmed); err != nil {
 			return err
@@ -292,7 +297,8 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		if !first {
 			o.confirmed = true
 		}
-		if !first && stage == pki.Switched && UsedByOthers(m) {
+		switchedBack := !first && stage == pki.Switched || first && stage == pki.Introduced && o.ResumesRollback
+		if switchedBack && UsedByOthers(m) {
 			issued := "kubeconfigs and certificates"
 			if m == pki.ServiceAccountKeys {
 				issued = "service account tokens"

@@ -111,6 +111,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 partition:cp-1 job:repair=0 reboot:w-1=0",
 		"found:3 partition:w-1 months revoke:kubeconfig=0 heal up=0",
 		"found:1 revoke:kubeconfig@8",
+		"found:1 grow rotate:service-account-key undo-rotation@24",
 		"found:3 partition:cp-3 replace:w-2=1",
 		"found:etcd partition:etcd-1 job:certificates=1",
 		"found:1 partition:w-1 restore=4",

@@ -83,3 +83,18 @@ func TestStateRecoveryNamesHostsOutsideTheSpec(t *testing.T) {
 		s.exits(0, "state recover --yes", "keep removed control-plane and etcd hosts off, or erase them; if they were unreachable during a restore, they can return as a second cluster")
 	})
 }
+
+func TestInterruptedKeyRollbackStillPauses(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		const rollback = "certs rotate --service-account-key --rollback --yes"
+		s.reach("cp-1")
+		s.exits(0, "certs rotate --service-account-key --yes")
+		if r := s.run(rollback, &history.Interruption{After: 3}); r.Code != history.Killed {
+			t.Fatal(tail(r))
+		}
+		s.exits(0, rollback, "the rollback is paused")
+		s.Pass(2 * time.Hour)
+		s.exits(0, rollback, "any tokens that the new key has signed will stop working")
+		s.exits(3, rollback, "no rotation is in progress")
+	})
+}
