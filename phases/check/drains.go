@@ -69,7 +69,7 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options
 			if p.Obstacle == drain.Overlapping {
 				f.Remedy = "change the selectors so that only one PodDisruptionBudget matches the pod"
 			}
-			if o.Stranded != "" && strings.HasSuffix(p.Why, o.Stranded) {
+			if p.Obstacle == drain.Stranded {
 				f.Remedy = "start one of these workers, or add another one to the spec"
 			}
 			if p.Unmanaged() {

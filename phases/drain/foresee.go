@@ -34,7 +34,7 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 		if over, _ := matching(p, budgets); why.text == "" && o.Stranded != "" && len(over) == 1 && ready(p) && !toleratesControlPlanes(p) { // keeps has reported any error.
 			name := p.Namespace + "/" + over[0].Name
 			if evicted[name]++; evicted[name] > over[0].Status.DisruptionsAllowed {
-				why = reason{fmt.Sprintf("PodDisruptionBudget %s needs a replacement for it, and %s", name, o.Stranded), Protected}
+				why = reason{fmt.Sprintf("PodDisruptionBudget %s needs a replacement for it, and %s", name, o.Stranded), Stranded}
 			}
 		}
 		if why.text != "" {

@@ -21,6 +21,7 @@ const (
 	Finalizer                   // a finalizer holds a pod that the kubelet is done with
 	Overlapping                 // several PodDisruptionBudgets match the pod
 	Managed                     // an operator's PodDisruptionBudget, which the operator may relax after the cordon
+	Stranded                    // a PodDisruptionBudget that needs a replacement pod, which no node can run
 )
 
 // Has reports whether an obstacle of this kind keeps any pod.
