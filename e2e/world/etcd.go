@@ -59,7 +59,7 @@ func serve[T any](ctx context.Context, quorum bool, handle func(call) (*T, error
 // reconfigure changes the member list. connected has the members that the leader reaches.
 func reconfigure[T any](ctx context.Context, change func(db *database, connected []uint64) error) (*T, error) {
 	return serve(ctx, true, func(c call) (*T, error) {
-		return new(T), c.session.change(c.machine, fmt.Sprintf("%T", new(T)), func() error {
+		return new(T), c.session.change(c.machine, time.Now(), fmt.Sprintf("%T", new(T)), func() error {
 			if c.leader == nil || c.alive.Err() != nil {
 				return rpctypes.ErrGRPCTimeout
 			}

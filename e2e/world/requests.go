@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -62,7 +63,7 @@ func (q request) serve() (out runtime.Object, err error) {
 	case q.URL.Query().Has("dryRun") || bytes.Contains(q.body, []byte("All")) && (q.part == "eviction" || q.Method == http.MethodDelete):
 		return q.write(q.storage.scratch(q.resource, q.namespace))
 	}
-	err = q.session.change(q.machine, q.Method+" "+q.URL.Path, func() (err error) {
+	err = q.session.change(q.machine, time.Now(), q.Method+" "+q.URL.Path, func() (err error) {
 		if q.storage == nil {
 			return errNoStorage
 		}

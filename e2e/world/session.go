@@ -42,11 +42,13 @@ func (w *World) Connect() *Session {
 func (w *World) Console(name string) host.Host {
 	s := w.Connect()
 	s.console = true
-	return shell{w.byName[name], s}
+	return shell{machine: w.byName[name], session: s}
 }
 
 // Open returns the machine at a host's address.
-func (s *Session) Open(h inventory.Host) host.Host { return shell{s.byAddress[h.Address], s} }
+func (s *Session) Open(h inventory.Host) host.Host {
+	return shell{machine: s.byAddress[h.Address], session: s}
+}
 
 // LastDrop returns the zero time, because the world has no tunnels.
 func (s *Session) LastDrop() time.Time { return time.Time{} }
@@ -55,20 +57,20 @@ func (s *Session) LastDrop() time.Time { return time.Time{} }
 func (s *Session) DialContext(_ context.Context, network, address string) (net.Conn, error) {
 	defer s.enter()()
 	if to, err := netip.ParseAddrPort(address); err == nil && s.byAddress[to.Addr()] != nil {
-		return shell{s.byAddress[to.Addr()], s}.connect(network, to)
+		return shell{machine: s.byAddress[to.Addr()], session: s}.connect(network, to)
 	}
 	return nil, syscall.EHOSTUNREACH
 }
 
-// change makes one change on a machine, and records the invariants that it breaks.
-func (s *Session) change(m *machine, what string, do func() error) error {
+// change makes one change of a request that a run has sent to a machine, and records the invariants that it breaks.
+func (s *Session) change(m *machine, sent time.Time, what string, do func() error) error {
 	if s.console {
 		return do()
 	}
 	if s.Before != nil {
 		s.outside(func() { s.Before(m.name, what) })
 	}
-	if err := (shell{m, s}).reachable(); err != nil {
+	if err := (shell{machine: m, session: s}).reachable(); err != nil {
 		return err
 	}
 	s.settle()
@@ -83,7 +85,7 @@ func (s *Session) change(m *machine, what string, do func() error) error {
 			s.starting = append(s.starting, start{u.process, made})
 		}
 	}
-	if time.Since(s.faulted) == 0 { // No check can see a fault at the instant of its step.
+	if !s.faulted.Before(sent) { // No check can see a fault that follows its request.
 		made = nil
 	}
 	s.judge(made)
@@ -94,6 +96,7 @@ func (s *Session) change(m *machine, what string, do func() error) error {
 type shell struct {
 	*machine
 	session *Session
+	sent    time.Time // of the command or upload in progress
 }
 
 func (h shell) Name() string { return h.name }
@@ -117,7 +120,7 @@ func (h shell) change(what string, do func() error) error {
 	if h.session.console {
 		return do()
 	}
-	return h.session.change(h.machine, what, func() error {
+	return h.session.change(h.machine, h.sent, what, func() error {
 		if !h.session.holdsLock() || h.changer != h.session && h.changer.holdsLock() {
 			h.violations = append(h.violations, history.Violation{Text: fmt.Sprintf("a run changes a host without the lock: %.80s on %s", what, h.name)})
 		}
@@ -131,6 +134,7 @@ func (s *Session) holdsLock() bool { return s != nil && s.alive.Err() == nil && 
 func (h shell) Put(ctx context.Context, files ...host.File) error {
 	defer h.enter()()
 	h.usage.Commands++
+	h.sent = time.Now()
 	for _, f := range files {
 		err := h.change("write "+f.Path, func() error {
 			content, err := f.Open()
@@ -158,6 +162,7 @@ func (h shell) Dial(ctx context.Context, network, address string) (net.Conn, err
 
 func (h shell) Run(ctx context.Context, cmd host.Cmd) (host.Result, error) {
 	var printed bytes.Buffer
+	h.sent = time.Now()
 	c := &command{shell: h, ctx: ctx, args: cmd.Args, in: cmp.Or[io.Reader](cmd.Stdin, &bytes.Buffer{}), stream: cmp.Or[io.Writer](cmd.Stdout, &printed)}
 	if delay := h.session.Slow[h.name]; delay > 0 {
 		select {

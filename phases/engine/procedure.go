@@ -248,8 +248,19 @@ func (p *procedure) change(ctx context.Context) error {
 	return errors.Join(err, p.uncordon(ctx))
 }
 
+// apply repeats the admission before it stops etcd, because another member can fail during the baseline and the uploads.
 func (p *procedure) apply(ctx context.Context) error {
-	if err := p.applySteps(ctx, p.Host.Name, p.Steps, func(string, error) bool { return false }); err != nil || p.Run == nil {
+	steps, never := p.Steps, func(string, error) bool { return false }
+	if i := slices.IndexFunc(steps, func(s plan.Step) bool { return s.Interrupts() && s.Key.Name == "etcd.service" }); i >= 0 && len(p.Before) > 0 {
+		if err := p.applySteps(ctx, p.Host.Name, steps[:i], never); err != nil {
+			return err
+		}
+		if err := p.spare(ctx); err != nil {
+			return err
+		}
+		steps = steps[i:]
+	}
+	if err := p.applySteps(ctx, p.Host.Name, steps, never); err != nil || p.Run == nil {
 		return err
 	}
 	return p.report(Run, func() error { return access.At(p.Host.Name, p.Run(ctx)) })
