@@ -32,7 +32,7 @@ func (g *Guard) admit(ctx context.Context, phase string, n Node) (claimed *recor
 	}
 	serves := serving(node)
 	if serves {
-		if err := g.hold(ctx, phase, n.Name); err != nil {
+		if err := g.hold(ctx, phase, n); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -33,6 +33,7 @@ type Node struct {
 	Drained bool // its pods are evicted
 	Reboots bool // all of its containers may stop
 	Removed bool // its machine is removed or recreated
+	Urgent  bool // its etcd member is down, so it does not wait for the workloads of other nodes
 }
 
 // Guard admits the disruptions of one run. It is safe for concurrent use. A nil Guard admits everything.
@@ -216,19 +217,19 @@ func (g *Guard) Hold(ctx context.Context, phase string) error {
 	if err := g.load(ctx, phase); err != nil {
 		return err
 	}
-	return g.hold(ctx, phase, "")
+	return g.hold(ctx, phase, Node{})
 }
 
-func (g *Guard) hold(ctx context.Context, phase, next string) error {
+func (g *Guard) hold(ctx context.Context, phase string, next Node) error {
 	for name, r := range g.inactive() {
-		if name == next {
+		if name == next.Name || next.Urgent {
 			continue
 		}
 		if err := g.resume(ctx, phase, name, r); err != nil {
 			return err
 		}
 	}
-	return health.Wait(ctx, g.checks(next), phase, g.Events)
+	return health.Wait(ctx, g.checks(next.Name), phase, g.Events)
 }
 
 // node returns a Node, or nil if it does not exist.

@@ -307,6 +307,18 @@ func TestRemovedNodeDelaysOnlyTheNextDisruption(t *testing.T) {
 	})
 }
 
+func TestUrgentNodeWaitsForChecksButNotForEarlierWorkloads(t *testing.T) {
+	inBubble(t, func(c *tenants) {
+		c.run("StatefulSet", "db", "w1", "w2")
+		c.must(c.drain(c.guard(), "w1"))
+		c.set("db-w1", false, "second")
+		urgent := Node{Name: "w2", Drained: true, Removed: true, Urgent: true}
+		c.policy.Checks = []spec.RolloutCheck{{Name: "replication", Command: []string{"false"}, Timeout: "1m"}}
+		c.fails(c.guard().Begin(c.Context(), "retire", urgent), `waiting for "check replication"`)
+		c.takes(0, func() error { return c.guard("replication").Begin(c.Context(), "retire", urgent) })
+	})
+}
+
 func TestHooksRunOnceAroundEachDrain(t *testing.T) {
 	inBubble(t, func(c *tenants) {
 		c.policy.Hooks = spec.Hooks{BeforeDrain: &spec.Hook{Command: []string{"before"}}, AfterUncordon: &spec.Hook{Command: []string{"after"}}}

@@ -140,7 +140,9 @@ func (p *procedure) admit(ctx context.Context) error {
 	if err := cmp.Or(p.spare(ctx), p.inTime()); err != nil {
 		return err
 	}
-	if err := p.guard().Begin(ctx, p.Phase, disruption.Node{Name: p.Host.Name, Drained: p.Drain != nil, Reboots: p.Reboot != nil, Removed: p.Leaves}); err != nil {
+	member, _ := p.Cluster.Etcd.Members.Find(p.Host.Name, "")
+	node := disruption.Node{Name: p.Host.Name, Drained: p.Drain != nil, Reboots: p.Reboot != nil, Removed: p.Leaves, Urgent: p.Leaves && member.Voter && !member.Alive}
+	if err := p.guard().Begin(ctx, p.Phase, node); err != nil {
 		return err
 	}
 	p.disrupting.Store(p.Host.Name, true)
