@@ -119,7 +119,7 @@ func (l Members) MayRemove(id uint64) error {
 		return nil
 	}
 	if l.Alive() < l.Quorum() {
-		return &QuorumError{fmt.Sprintf("etcd has no quorum (%s)", l.Arithmetic())}
+		return &QuorumError{fmt.Sprintf("cannot confirm that etcd has quorum (%s)", l.Arithmetic())}
 	}
 	if !l[i].Voter {
 		return nil
