@@ -25,15 +25,17 @@ func (p *Player) commands(arg string) map[string]func() {
 		}
 	}
 	return map[string]func(){
-		"found":     p.found,
-		"up":        p.up,
-		"grow":      apply(func(s *settings) { *s.members() = p.layout.voters }),
-		"add":       apply(func(s *settings) { s.workers = Workers }),
-		"configure": apply(func(s *settings) { s.maxPods++ }),
-		"shrink":    apply(func(s *settings) { *s.members() = shrunk(*s.members(), arg) }),
-		"remove":    func() { p.removeWorker(arg) },
-		"upgrade":   func() { p.upgrade(arg) },
-		"job":       func() { p.runJob(arg) },
+		"found":        p.found,
+		"up":           p.up,
+		"grow":         apply(func(s *settings) { *s.members() = p.layout.voters }),
+		"add":          apply(func(s *settings) { s.workers = Workers }),
+		"configure":    apply(func(s *settings) { s.maxPods++ }),
+		"shrink":       apply(func(s *settings) { *s.members() = shrunk(*s.members(), arg) }),
+		"remove":       func() { p.removeWorker(arg) },
+		"upgrade":      func() { p.upgrade(arg) },
+		"emulate":      func() { p.try(func(s *settings) { s.version, s.emulate = p.Versions[1], true }) },
+		"undo-upgrade": func() { p.try(func(s *settings) { s.version, s.emulate = p.Versions[0], false }) },
+		"job":          func() { p.runJob(arg) },
 		"rotate": func() {
 			if p.rotating = []string{"certs rotate SPEC --yes --ca", arg}; strings.HasSuffix(arg, "-key") {
 				p.rotating = []string{"certs rotate SPEC --yes", "--" + arg}
@@ -139,8 +141,18 @@ func (p *Player) up() {
 	p.cli(words...)
 }
 
+// try applies a change of the spec, and reverts the edit if the command refuses.
+func (p *Player) try(change func(*settings)) {
+	before := p.spec
+	p.edit(change)
+	if p.up(); p.last.Code == refused {
+		p.edit(func(s *settings) { *s = before })
+		p.earlier = p.spec
+	}
+}
+
 func (p *Player) upgrade(pauseAfter string) {
-	p.edit(func(s *settings) { s.version = p.Versions[1] })
+	p.edit(func(s *settings) { s.version, s.emulate = p.Versions[1], false })
 	if p.paused = false; pauseAfter == "" {
 		p.cli("upgrade SPEC --yes")
 	} else {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"k8s.io/client-go/kubernetes"
 )
 
 // step is one of doctor's next steps.
@@ -20,6 +22,7 @@ var (
 	prompts       = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
 	wantedVersion = regexp.MustCompile(`set spec.kubernetes.version to (v\d+\.\d+\.\d+)`)
 	removedWorker = regexp.MustCompile(`--allow-remove w-\d`)
+	outdatedSpec  = regexp.MustCompile(`list the cluster's current control-plane hosts|error \[stale-state\] on (cp|etcd)-(?s:.*)its recovery is not finished`)
 	lastCommand   = regexp.MustCompile(`clusterctl [a-z][^"\\;]*`)
 )
 
@@ -33,6 +36,11 @@ func (p *Player) doctor() ([]step, bool) {
 	if json.Unmarshal([]byte(r.Stdout), &report) != nil {
 		p.T.Log(r.Stderr)
 		return []step{{Command: lastCommand.FindString(r.Stderr)}}, false
+	}
+	for _, f := range report.Findings {
+		if strings.HasPrefix(f.Message, "etcd has no quorum") && p.eachServer(p.spec.planes, func(string, kubernetes.Interface) {}) > 0 {
+			p.broken("doctor reports a lost quorum only if no API server is ready", f.Message)
+		}
 	}
 	for _, f := range report.Findings[:min(len(report.Findings), 5)] {
 		if f.Severity == "error" {
@@ -69,18 +77,18 @@ func (p *Player) follow(steps []step) {
 }
 
 // consenting repeats a command that leaves a decision to the operator: to remove control planes, to change the version,
-// or to keep a host with a volume.
+// to update the spec, or to keep a host with a volume.
 func (p *Player) consenting(words ...string) Result {
 	r := p.cli(words...)
 	if version := wantedVersion.FindStringSubmatch(r.Stderr); version != nil {
-		p.edit(func(s *settings) { s.version = version[1] })
+		p.edit(func(s *settings) { s.version, s.emulate = version[1], false })
 		r = p.cli(words...)
 	}
 	if strings.Contains(r.Stderr, "to allow this, set spec.allowRemove") {
 		p.edit(func(s *settings) { s.allowRemove = true })
 		r = p.cli(words...)
 	}
-	if strings.Contains(r.Stderr, "list the cluster's current control-plane hosts") {
+	if outdatedSpec.MatchString(r.Stderr) {
 		p.edit(func(s *settings) { *s.members() = slices.Clone(p.layout.voters) })
 		r = p.cli(words...)
 	}

@@ -34,7 +34,9 @@ func Generate(seed uint64, length int) []string {
 	commands := []func() string{
 		func() string { return command("grow", "grow", "shrink:"+plane()) },
 		func() string { return command("remove:w-2", "remove:"+pick(Workers...), "add:"+pick(Workers...)) },
-		func() string { return command("upgrade", "upgrade:"+machine(), "upgrade:"+plane(), "configure") },
+		func() string {
+			return command("upgrade", "upgrade:"+machine(), "upgrade:"+plane(), "emulate", "undo-upgrade", "configure")
+		},
 		func() string { return command("job:certificates", "job:certificates", "job:backup", "job:repair") },
 		func() string {
 			return command("rotate:etcd", "rotate:cluster", "rotate:front-proxy", "rotate:service-account-key", "rotate:encryption-key", "finish-rotation", "undo-rotation")

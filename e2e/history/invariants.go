@@ -106,8 +106,12 @@ func (p *Player) checkNodes(_ string, api kubernetes.Interface) {
 	nodes, err := api.CoreV1().Nodes().List(p.T.Context(), metav1.ListOptions{})
 	p.must(err)
 	var names []string
+	version := p.spec.version
+	if p.spec.emulate {
+		version = p.Versions[0]
+	}
 	for _, n := range nodes.Items {
-		if names = append(names, n.Name); !isReady(&n) || n.Spec.Unschedulable || n.Status.NodeInfo.KubeletVersion != p.spec.version {
+		if names = append(names, n.Name); !isReady(&n) || n.Spec.Unschedulable || n.Status.NodeInfo.KubeletVersion != version {
 			p.broken("all nodes of a healthy cluster are in service", fmt.Sprintf("%s: ready %t, cordoned %t", n.Name, isReady(&n), n.Spec.Unschedulable), n.Status.NodeInfo.KubeletVersion)
 		}
 	}

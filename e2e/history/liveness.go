@@ -10,8 +10,14 @@ import (
 // noticeTime is how long Kubernetes takes to report the node of a faulty host.
 const noticeTime = time.Minute
 
+// Exit codes of the CLI.
+const (
+	refused = 3
+	skipped = 4
+)
+
 // keepSettled are the actions after which nothing is unfinished, outdated or lost, if they succeed without an interruption.
-var keepSettled = []string{"found", "up", "grow", "add", "configure", "shrink", "remove", "job", "revoke", "reboot", "replace", "hourly-backup",
+var keepSettled = []string{"found", "up", "grow", "add", "configure", "shrink", "remove", "job", "revoke", "reboot", "replace", "hourly-backup", "emulate", "undo-upgrade",
 	string(PowerOff), string(LoseLogin), string(Partition), string(Destroy), "heal"}
 
 // toleratedFault returns the one faulty host of an otherwise settled cluster that has a quorum without it, or "".
@@ -25,7 +31,8 @@ func (p *Player) toleratedFault() string {
 	return ""
 }
 
-// actLively plays an action. Under a tolerated fault, a command must succeed, skip the bad host, or name it and change nothing.
+// actLively plays an action. On a healthy cluster, a command must succeed. Under a tolerated fault, it may also skip
+// the bad host, or name it and change nothing.
 func (p *Player) actLively(action string) {
 	name, arg, _ := strings.Cut(action, ":")
 	bad, interrupted, changed := p.toleratedFault(), p.during != nil, false
@@ -34,12 +41,14 @@ func (p *Player) actLively(action string) {
 		p.Pass(noticeTime)
 		p.during = &Interruption{After: 1, Do: func() { changed = true }}
 	}
-	p.act(action)
+	healthy := !p.unsettled && len(p.faults) == 0 && !interrupted && p.commands(arg)[name] != nil
+	if p.act(action); healthy && p.last.Code != 0 && action != "remove:"+volumeHost {
+		p.broken("each command succeeds on a healthy cluster", fmt.Sprintf("%s, exit code %d", action, p.last.Code))
+	}
 	p.unsettled = p.unsettled || interrupted || p.last.Code != 0 || !slices.Contains(keepSettled, name)
 	if !judged || p.last.Code == 0 {
 		return
 	}
-	const skipped, refused = 4, 3
 	detail := fmt.Sprintf("%s of %s, %s, exit code %d", p.faults[bad], bad, action, p.last.Code)
 	_, verdict, _ := strings.Cut("\n"+p.last.Stderr, "\nerror")
 	if name == "repair" { // Its last command can be doctor.

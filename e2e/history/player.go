@@ -51,6 +51,7 @@ type settings struct {
 	planes, workers []string
 	etcd            []string // nil with stacked etcd
 	version         string
+	emulate         bool // the upgrade to that version is reversible
 	maxPods         int
 	allowRemove     bool // the spec consents to the removal of the other members
 	schedulable     bool // the control planes run the tenant
@@ -113,6 +114,9 @@ func (p *Player) edit(change func(*settings)) {
 	more := ""
 	if p.spec.etcd != nil {
 		more = "  etcd: {hosts: [" + hosts(p.spec.etcd) + "]}\n"
+	}
+	if p.spec.emulate {
+		more += "  upgradePolicy: {emulate: true}\n"
 	}
 	if p.spec.allowRemove {
 		more += "  allowRemove: [" + strings.Join(without(p.layout.voters, *p.spec.members()...), ", ") + "]\n"

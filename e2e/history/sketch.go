@@ -13,6 +13,8 @@ type sketch struct {
 	faulty           map[string]bool
 	destroyed        string
 	upgraded, edited bool
+	upgrading        bool // an irreversible upgrade has begun
+	emulating        bool
 	rotating         bool
 	unfinished       bool   // an operation has not ended, or a disk or the current state is lost
 	lost             string // the action that has lost one of them
@@ -47,6 +49,10 @@ func (s *sketch) applies(action string) bool {
 		return len(s.workers) == len(Workers)
 	case "upgrade":
 		return !s.upgraded && (arg == "" || s.has(arg))
+	case "emulate":
+		return !s.upgrading && !s.emulating
+	case "undo-upgrade":
+		return s.emulating
 	case "reboot", "replace":
 		return s.has(arg)
 	case string(Destroy):
@@ -85,6 +91,9 @@ func (s *sketch) play(action string) {
 		}
 	case "upgrade":
 		s.upgraded, s.edited, s.unfinished = arg == "" && works && !interrupted, true, s.unfinished || arg != ""
+		s.upgrading, s.emulating = true, false
+	case "emulate", "undo-upgrade":
+		s.emulating, s.edited = name == "emulate", true
 	case "configure":
 		s.edited = true
 	case "older-spec":
@@ -131,7 +140,7 @@ func (s *sketch) steps(action string) int {
 	}
 	fixed := map[string]int{"reboot": 11, "replace": 33, "shrink": 15, "remove": 6, "add": 70, "grow": 99}
 	perMember := map[string]int{
-		"job:certificates": 20, "configure": 20, "upgrade": 75, "restore": 25, "revoke": 190,
+		"job:certificates": 20, "configure": 20, "upgrade": 75, "emulate": 30, "undo-upgrade": 25, "restore": 25, "revoke": 190,
 		"rotate": 11, "rotate:cluster": 65, "rotate:encryption-key": 40, "undo-rotation": 10, "finish-rotation": 3,
 	}
 	return fixed[name] + max(perMember[name], perMember[action])*min(len(s.members), len(Planes))

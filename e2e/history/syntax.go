@@ -8,7 +8,7 @@ import (
 
 // syntax has one pattern for each group of actions.
 const syntax = `  grow|add(:WORKER)?|shrink:MEMBER|remove:WORKER
-  up|configure|upgrade(:HOST)?
+  up|configure|upgrade(:HOST)?|emulate|undo-upgrade
   job:(certificates|repair|backup)|hourly-backup|restore|repair
   rotate:(etcd|cluster|front-proxy|service-account-key|encryption-key)|(finish|undo)-rotation|revoke:(kubeconfig|state)
   (reboot|replace|power-off|destroy|lose-login|partition):HOST|heal
@@ -22,6 +22,7 @@ or found:etcd for three with three etcd hosts, followed by:
 ` + syntax + `
 HOST is any machine, MEMBER one with etcd (cp-N or etcd-N), and WORKER w-1 or w-2; upgrade pauses after it, and shrink and lose-majority spare it
 ACTION@N kills the command at step N, and ACTION@N:OTHER lets another action happen there
+emulate starts a reversible upgrade, which undo-upgrade rolls back and upgrade finalizes
 repair follows doctor's steps, and heal ends the faults, except that a destroyed machine never returns
 delete removes a host's Node or a part of cluster DNS; break-network and move need real hosts`
 

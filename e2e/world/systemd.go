@@ -65,6 +65,14 @@ func (p *process) flag(name string) string {
 
 func (p *process) version() string { return path.Base(path.Dir(p.args[0])) }
 
+// behavesAs returns the minor version that a component emulates, or else its own.
+func (p *process) behavesAs() string {
+	if emulated := p.flag("emulated-version"); emulated != "" {
+		return "v" + emulated
+	}
+	return minor(p.version())
+}
+
 func (m *machine) unitNamed(name string) *unit {
 	if m.units[name] == nil {
 		m.units[name] = &unit{}

@@ -86,7 +86,7 @@ func (w *World) skewHolds(db *database) bool {
 		server := plane.unitNamed(apiServer).process
 		for _, m := range w.machines {
 			for _, name := range []string{kubelet, manager, "kube-scheduler.service", "kube-proxy.service"} {
-				if p := m.unitNamed(name).process; p != nil && server != nil && db.includes(plane.name) && minor(p.version()) > minor(server.version()) && slices.Contains(m.balanced(), plane) {
+				if p := m.unitNamed(name).process; p != nil && server != nil && db.includes(plane.name) && p.behavesAs() > server.behavesAs() && slices.Contains(m.balanced(), plane) {
 					return false
 				}
 			}
