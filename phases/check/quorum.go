@@ -35,20 +35,23 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	for _, h := range c.Inventory.Members() {
 		f := finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityError, Remedy: do,
 			Message: "etcd has no quorum, so the Kubernetes API is unavailable; "}
+		unit := c.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}]
 		switch _, reached := in.Observed.Reports[h.Name]; {
 		case !reached:
 			f.Message += "the host is unreachable"
 		case c.Etcd.CertificatesExpired:
 			f.Message = "etcd has no quorum because its certificates have expired, so the Kubernetes API is unavailable"
 			f = f.With(remedy.Run(remedy.RecoverCerts, "to renew the certificates, run", remedy.Clusterctl("certs recover", c.Spec.Path)))
-		case in.Cluster.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}].Active:
+		case unit.Active:
 			f.Message += "etcd is running on this host, but cannot serve requests"
 			f.Remedy = remedy.Textf("to find the cause, read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50; %s", c.Spec.Path, h.Name, do)
 			f.Scope = finding.Scope{Layer: finding.Etcd, Symptom: true, Peer: finding.AnyControlPlane}
 			running = append(running, f)
 			continue
-		default:
+		case unit.Failing:
 			f.Message += "etcd.service is not running" + in.LastError(ctx, h.Name, "etcd")
+		default: // The unit was stopped, so an error in its log belongs to an earlier start.
+			f.Message += "etcd.service is not running"
 		}
 		stopped = append(stopped, f)
 	}

@@ -18,6 +18,8 @@ func TestLostQuorumNamesTheStoppedMemberFirst(t *testing.T) {
 	in.Cluster.Inventory.Hosts = append(in.Cluster.Inventory.Hosts, inventory.Host{Name: "cp-2", Role: inventory.ControlPlane})
 	in.Observed.Reports = map[string]observe.Report{"cp-1": {}, "cp-2": {}}
 	in.Cluster.Facts = resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "etcd.service"}: {Active: true}}
+	stopped := resource.Key{Host: "cp-2", Kind: resource.KindUnit, Name: "etcd.service"}
+	in.Cluster.Facts[stopped] = resource.Fact{Failing: true}
 	in.Hosts = host.NewPool(in.Cluster.Inventory, func(h inventory.Host) host.Host {
 		f := hosttest.NewFake(h.Name)
 		f.Handle(func(context.Context, host.Cmd) (host.Result, error) {
@@ -31,6 +33,10 @@ func TestLostQuorumNamesTheStoppedMemberFirst(t *testing.T) {
 	if found := lostQuorum(t.Context(), in); len(found) != 2 || found[0].Host != "cp-2" || !strings.Contains(found[0].Text(), want) ||
 		!strings.Contains(found[1].Text(), running) {
 		t.Errorf("findings %v", found)
+	}
+	in.Cluster.Facts[stopped] = resource.Fact{}
+	if found := lostQuorum(t.Context(), in); strings.Contains(found[0].Message, "last error") {
+		t.Errorf("a stopped member has the error of an earlier start: %s", found[0].Message)
 	}
 }
 
