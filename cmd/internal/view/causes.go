@@ -24,16 +24,21 @@ func (o Output) causesText(c Checkup) string {
 func (o Output) listCauses(c Checkup, short bool) string {
 	text, steps := palette(o.Color).bold("Cluster "+oneLine(c.Cluster))+"\n", o.nextSteps(c.NextSteps)
 	const footerLines = 2
-	hidden, listed := 0, map[string]bool{}
-	for _, cause := range c.Causes {
-		f, entry := c.Findings[cause.Findings[0]], o.causeText(c.Findings, cause, short && cause.HasStep)
-		fits := strings.Count(text+entry+steps, "\n")+footerLines <= screenLines
-		if short && !fits && (f.Severity != "error" && len(listed) > 0 || listed[f.Check+f.Severity]) {
-			hidden += len(cause.Findings) + len(cause.Effects)
-			continue
+	entries, listed, hidden := make([]string, len(c.Causes)), map[string]bool{}, 0
+	for _, optional := range []bool{false, true} { // The first error of each check is always listed.
+		for i, cause := range c.Causes {
+			f, entry := c.Findings[cause.Findings[0]], o.causeText(c.Findings, cause, short && cause.HasStep)
+			required := !short || i == 0 || f.Severity == "error" && !listed[f.Check]
+			switch {
+			case entries[i] != "":
+			case required, optional && strings.Count(text+strings.Join(entries, "")+entry+steps, "\n")+footerLines <= screenLines:
+				entries[i], listed[f.Check] = entry, true
+			case optional:
+				hidden += len(cause.Findings) + len(cause.Effects)
+			}
 		}
-		text, listed[f.Check+f.Severity] = text+entry, true
 	}
+	text += strings.Join(entries, "")
 	if hidden > 0 {
 		text += fmt.Sprintf("%s did not fit.\n", plural(hidden, "more finding"))
 	}

@@ -1,0 +1,24 @@
+package view
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/phases/advice"
+)
+
+func TestDoctorReportKeepsRoomForTheFirstErrorOfEachCheck(t *testing.T) {
+	c := Checkup{Cluster: "demo"}
+	for i := range screenLines {
+		c.Findings = append(c.Findings, Finding{Host: "cp-2", Check: "status", Severity: "error", Message: fmt.Sprintf("unit %d is in a crash loop", i)})
+	}
+	c.Findings = append(c.Findings, Finding{Host: "cp-2", Check: "drift", Severity: "error", Message: "the current state differs from the spec"})
+	for i := range c.Findings {
+		c.Causes = append(c.Causes, advice.Cause{Findings: []int{i}})
+	}
+	text := Output{}.causesText(c)
+	if strings.Count(text, "\n") > screenLines || !strings.Contains(text, "unit 0 ") || !strings.Contains(text, "[drift]") || !strings.Contains(text, "did not fit") {
+		t.Errorf("want at most %d lines with both checks:\n%s", screenLines, text)
+	}
+}
