@@ -188,6 +188,11 @@ func (c *Model) unregistered(facts resource.Facts) {
 	}
 }
 
+// Unregistered reports whether the Node of a running kubelet was deleted.
+func (c *Model) Unregistered(name string) bool {
+	return c.Facts[resource.Unit{Host: name, Name: "kubelet.service"}.Key()].Drift == resource.Unregistered
+}
+
 // memberHost is a host of which only its entry in the member list is known.
 func memberHost(name string, id uint64, peerURL string) inventory.Host {
 	h := inventory.Host{Name: name, Role: inventory.ControlPlane}

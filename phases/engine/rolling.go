@@ -51,6 +51,8 @@ func (r Rollout) rollWith(ctx context.Context, all []Disruption, progress *track
 		if hosts, err = r.Guard.Order(ctx, r.Phase, hosts); err != nil {
 			return err
 		}
+		deleted := slices.DeleteFunc(slices.Clone(hosts), func(h inventory.Host) bool { return !r.Cluster.Unregistered(h.Name) })
+		hosts = append(deleted, slices.DeleteFunc(hosts, func(h inventory.Host) bool { return r.Cluster.Unregistered(h.Name) })...) // The drains may need them.
 	}
 	return roll(ctx, hosts, r.Parallel, away.window(limits), func(h inventory.Host) (err error) {
 		defer func() { away.release(h, err != nil || r.Skipped(h.Name)) }()
