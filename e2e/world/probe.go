@@ -123,7 +123,7 @@ func (c *command) versions() {
 		if u := c.unitNamed(name); u.state() != "active" {
 			c.printf("down %s %s", name, u.state())
 		} else if u.process.args[0] != "" {
-			c.printf("running %s %s", strings.TrimSuffix(name, ".service"), u.process.args[0])
+			c.printf("running %s %s", strings.TrimSuffix(name, ".service"), strings.Join(u.process.args, " "))
 		}
 	}
 	c.printf("identity %s", strings.ReplaceAll(c.read("/var/lib/clusterctl/identity.json"), "\n", ""))

@@ -16,6 +16,11 @@ import (
 // Refusals judges what would lose the cluster's data: a member that forgot what it agreed to, and
 // removals after which the others have no quorum.
 func Refusals(c *Model) []finding.Finding {
+	for _, m := range c.Etcd.Members {
+		if m.Later { // The other refusals would protect the cluster that the restore replaced.
+			return []finding.Finding{finding.RefusalWith(m.Name, "etcd was restored on this host, but the state records the earlier etcd cluster, which runs again", c.MissedRestore())}
+		}
+	}
 	var out []finding.Finding
 	for _, m := range c.lostData() {
 		why := "this voting etcd member has lost its data and cannot safely restart"

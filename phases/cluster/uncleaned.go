@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -82,6 +83,18 @@ func (c *Model) CleanSuperseded(names []string) *remedy.Repair {
 	r := remedy.Up("stop the second cluster, save its data and clean up its hosts", c.Spec.Path, names...)
 	listed := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !slices.Contains(c.Inventory.Names(), name) })
 	if r.Kind = remedy.EndSecondCluster; len(listed) > 0 {
+		r.SpecEdit = remedy.Textf("remove %s from the spec", strings.Join(listed, ", "))
+	}
+	return r
+}
+
+// MissedRestore returns the repair of a state whose etcd cluster runs beside a later one, or nil.
+func (c *Model) MissedRestore() *remedy.Repair {
+	if !slices.ContainsFunc(c.Etcd.Members, func(m etcdapi.Entry) bool { return m.Later }) {
+		return nil
+	}
+	r := remedy.Run(remedy.RecoverState, "use the state from after the restore; if there is no copy, update this one from the hosts", remedy.Clusterctl("state recover", c.Spec.Path))
+	if listed := slices.DeleteFunc(c.Inventory.Names(), func(name string) bool { m, ok := c.Etcd.Members.Find(name, ""); return !ok || m.Later }); len(listed) > 0 {
 		r.SpecEdit = remedy.Textf("remove %s from the spec", strings.Join(listed, ", "))
 	}
 	return r

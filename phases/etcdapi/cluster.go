@@ -135,6 +135,7 @@ func entries(best answer, ends []Endpoint, answers []answer) Members {
 		for i, a := range answers {
 			if a.splitFrom(best) {
 				e.Split = e.Split || ends[i].hosts(e)
+				e.Later = e.Later || ends[i].hosts(e) && a.restoredAfter(best)
 				continue
 			}
 			if a.status == nil || a.status.Header.MemberId != m.ID {

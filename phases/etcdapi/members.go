@@ -16,6 +16,7 @@ type Entry struct {
 	Started bool // it has been up at some time: it told the others where its clients find it
 	Alive   bool // it answers and knows a leader
 	Split   bool // the etcd on its host belongs to a separate cluster, so the member is not alive
+	Later   bool // that cluster was restored after the recorded one
 	Leader  bool
 	Index   uint64 // of the last entry of the log that it knows to be committed; 0 when it does not answer
 	Bytes   int64  // of its database file; 0 when it does not answer

@@ -36,6 +36,12 @@ func (a answer) splitFrom(best answer) bool {
 	return a.status != nil && best.list != nil && (a.status.Header.ClusterId != best.status.Header.ClusterId || !best.lists(a.status.Header.MemberId) || a.agreed && !a.sameMembers(best))
 }
 
+// restoredAfter reports whether a restore created a's cluster after the recorded one. A restore continues at the revision
+// that is its time in microseconds, which writes alone never reach.
+func (a answer) restoredAfter(best answer) bool {
+	return best.recorded && !a.recorded && a.status.Header.Revision > max(best.status.Header.Revision, 1e15)
+}
+
 // hosts reports whether a member is expected at the endpoint. A member has no name before its first start.
 func (end Endpoint) hosts(m Entry) bool {
 	return m.Name == end.Name || m.Name == "" && m.PeerURL == "https://"+end.Peer

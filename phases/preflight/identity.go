@@ -45,6 +45,9 @@ func identity(m machine) []Finding {
 		if slices.Contains(m.in.Superseded, m.host.Name) {
 			return repairable(m.in.CleanSuperseded, "the host was removed by a restore, and still holds the etcd data from before it")
 		}
+		if m.in.MissedRestore != nil {
+			return repairable(m.in.MissedRestore, "the host holds the etcd data of a restore that the state does not record")
+		}
 		if m.in.hasRecordedEtcd() {
 			return otherEtcdData(m)
 		}

@@ -43,6 +43,7 @@ type Input struct {
 	EtcdClusterID   string                    // hex, of this cluster's state; empty when there is none
 	Superseded      []string                  // removed hosts that are in the spec again with the data from before a restore
 	CleanSuperseded *remedy.Repair
+	MissedRestore   *remedy.Repair      // see cluster.Model
 	SeenBy          map[string]string   // see cluster.Snapshot
 	Down            map[string]bool     // hosts that answer no other host either, and have no Ready Node
 	EtcdReplaced    []string            // likewise, of data that a backup takes the place of
