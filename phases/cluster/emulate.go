@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"clusterctl/components/release"
+	"clusterctl/components/resource"
 	"clusterctl/phases/upgrade"
 	"clusterctl/provision/remedy"
 )
@@ -23,4 +24,15 @@ func Former(c Desired, running, emulating Versions) (*release.Release, error) {
 		return nil, remedy.With(fmt.Errorf("spec.upgradePolicy.emulate requests rollback support, but this clusterctl cannot roll back to %s", v), "to continue without rollback support, set spec.upgradePolicy.emulate: false")
 	}
 	return &former, nil
+}
+
+// FormerKubelets returns the units that tell Former the emulated patch version, even if a runbook does not change them.
+func FormerKubelets(c *Model) (out []resource.Resource) {
+	if !c.Spec.Spec.UpgradePolicy.Emulate {
+		return nil
+	}
+	for _, h := range c.Inventory.Nodes() {
+		out = append(out, resource.Unit{Host: h.Name, Name: "kubelet.service"})
+	}
+	return out
 }

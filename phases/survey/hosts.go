@@ -44,7 +44,7 @@ func (s *survey) probe(ctx context.Context) (objects []resource.Resource, err er
 	out.Facts = make(resource.Facts, len(wants))
 	out.Reports, out.Errors, out.Away = map[string]observe.Report{}, map[string]error{}, map[string]error{}
 	byHost := map[string][]resource.Resource{}
-	for _, w := range slices.Concat(cluster.KubeadmUnits(c), wants, cluster.DataOf(c), cluster.Dropped(c), cluster.Disabled(c), cluster.UnusedEtcdBalancers(c), cluster.OutgoingAPIServers(c)) {
+	for _, w := range slices.Concat(cluster.FormerKubelets(c), cluster.KubeadmUnits(c), wants, cluster.DataOf(c), cluster.Dropped(c), cluster.Disabled(c), cluster.UnusedEtcdBalancers(c), cluster.OutgoingAPIServers(c)) {
 		where := w.Key().Host
 		if w.Key().Kind.InAPI() {
 			where = ""
