@@ -112,7 +112,8 @@ var clusterDamage = []damage{
 		onPlanes(3, "systemctl start etcd-backup.service")(t, s, target)
 		onPlanes(3, loseData)(t, s, target)
 	}},
-	{name: "InterruptedReplacement", diagnosis: []string{`"clusterctl replace" was interrupted`}, inflict: func(t *testing.T, s *damageSite, target string) {
+	// The step that discards data is the operator's own unfinished replacement.
+	{name: "InterruptedReplacement", destroys: true, diagnosis: []string{`"clusterctl replace" was interrupted`}, inflict: func(t *testing.T, s *damageSite, target string) {
 		s.killWhen(t, target, "! test -e /etc/systemd/system/etcd.service", "replace", s.Spec, target, "--force", "--yes")
 		s.CLI(t, "replace", s.Spec, target).Says(t, "if that run has already reset the host, finish its installation instead: clusterctl up ")
 	}},
