@@ -211,7 +211,7 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 			o.warn("backup", "these objects were created after the backup or belonged to a removed host, and are now lost; %s", gone)
 		}
 	}
-	return result, err
+	return result, remedy.AfterChange("the data is restored, but the spec is not applied", err)
 }
 
 // unreadSources returns the warning for the result of backup.Sources.Unread, if it is not empty.

@@ -150,7 +150,7 @@ func (r *lockedRun) replace(ctx context.Context, confirmed View, to *screen) (*R
 		err = v.permitted()
 	}
 	if err != nil {
-		return nil, err
+		return nil, remedy.AfterChange(name+" is out of service, and is not installed again", err)
 	}
 	confirmed.absent[name] = true // The user has confirmed its installation.
 	if err := r.reconfirm(ctx, &v, confirmed, r.lookEnv, to); err != nil {
