@@ -132,7 +132,7 @@ var workerDamage = []damage{
 		inflict: onTarget("systemctl stop containerd && truncate --size 4096 /opt/clusterctl/containerd/*/containerd && systemctl start --no-block containerd")},
 	{name: "FlushedPacketFilter", diagnosis: []string{"differs from the spec"}, inflict: onTarget("nft flush ruleset")},
 	{name: "DeletedNode", diagnosis: []string{"not registered"}, inflict: func(t *testing.T, s *damageSite, target string) { s.Kubectl(t, "delete", "node", target) }},
-	{name: "WorkerOffDuringARevocation", diagnosis: []string{"install the current certificates: clusterctl up "}, inflict: revokeWithout},
+	{name: "WorkerOffDuringARevocation", first: "has probably missed a rotation", diagnosis: []string{"install the current certificates: clusterctl up "}, inflict: revokeWithout},
 	{name: "RemovedWorkerReturns", diagnosis: []string{"clean up the host and delete the node: clusterctl up "}, inflict: removeAndReturn}, // It must be last.
 }
 
