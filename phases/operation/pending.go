@@ -51,7 +51,7 @@ func (o *Operation) records(c *cluster.Model) (pending.Records, error) {
 		keys, _ = o.keys()
 	}
 	if keys != nil {
-		r.Recovering = len(keys.LostAuthorities()) > 0
+		r.Recovering, r.DropsTokenKey = len(keys.LostAuthorities()) > 0, keys.Stage(pki.ServiceAccountKeys) == pki.Dropped
 		for _, m := range keys.Unfinished() {
 			r.Rotations[m] = keys.Stage(m)
 		}

@@ -66,6 +66,7 @@ type Records struct {
 	Leaked            []string
 	Rotations         map[pki.Material]pki.Stage
 	Recovering        bool // "state recover" has yet to replace the CAs whose keys are lost
+	DropsTokenKey     bool // the state no longer has the previous service account key, but hosts may
 	Reboot            state.Reboot
 	Replacement       state.Replacement
 	UnrecordedUpgrade bool        // the hosts are partly upgraded, by a run that used another copy of the state
@@ -141,10 +142,14 @@ func CloseAdoption(a state.Adoption, spec string) remedy.Text {
 
 // keys returns the revocations, or else the rotations. A revocation consists of rotations.
 func (r Records) keys() (out []Operation) {
+	effect := ""
+	if r.DropsTokenKey {
+		effect = "; applying the spec invalidates all service account tokens that the previous key has signed"
+	}
 	for _, what := range r.Leaked {
 		resume := r.command(Revoke, "--leaked", what)
 		out = append(out, Operation{Kind: Revocation, Since: r.last(Revoke).Started, Resume: resume, advice: remedy.Textf("finish the revocation: %s", resume),
-			Message: "the leaked " + what + " credential still works, because its revocation has not finished"})
+			Message: "the leaked " + what + " credential still works, because its revocation has not finished" + effect})
 	}
 	if len(out) > 0 {
 		return out
