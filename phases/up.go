@@ -33,7 +33,7 @@ func Up() []engine.Phase {
 		{Name: "objects", Doc: "apply RBAC for nodes and users, and repair the configuration of bundled add-ons", Waves: bootstrapObjects, Replan: true},
 		{Name: "nodes", Doc: "start or update kubelets, kube-proxy and the pod network", Waves: nodeWaves, Gates: gate.Nodes},
 		{Name: "renewal", Doc: "set up automatic certificate renewal", Waves: only(cluster.Everything, renewal.Component{}.Name())},
-		{Name: "gone", Doc: "remove unreachable hosts that are no longer in the spec", Waves: leaveWaves(cluster.Gone)},
+		{Name: "gone", Doc: "remove unreachable hosts and failed workers that are no longer in the spec", Waves: leaveWaves(cluster.Gone)},
 		{Name: "addons", Doc: "apply add-ons", Waves: addonWaves, Gates: gate.Addons},
 		{Name: "leave", Doc: "drain and remove reachable hosts that are no longer in the spec", Waves: leaveWaves(cluster.Late), Replan: true, NeedsAPI: true},
 		{Name: "obsolete", Doc: "delete objects that are no longer in the spec", Waves: obsoleteWaves, NeedsAPI: true},

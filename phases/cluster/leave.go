@@ -21,6 +21,8 @@ type Leaver struct {
 	AwaitsAPI bool
 	// Cleaned is set if an earlier run removed the cluster from the host. Its Node can remain, or return with a restore.
 	Cleaned bool
+
+	Failed bool // a worker whose Node is not Ready, so its pods would keep the add-ons from becoming available
 }
 
 // SucceededError says that a host which leaves cannot be reached, since its address leads to another one of the cluster.
@@ -117,6 +119,8 @@ func (c *Model) LeaveOrder(now Departure) []Leaver {
 	var workers, planes []Leaver
 	for _, l := range c.Leaving {
 		switch {
+		case l.Failed && l.departure() == Late && now == Gone: // It stays in Late too, because a later plan may be the first to see its Node.
+			workers = append(workers, l)
 		case l.departure() != now:
 		case l.Host.Role == inventory.Worker:
 			workers = append(workers, l)

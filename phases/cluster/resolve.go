@@ -9,6 +9,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
+	"clusterctl/provision/inventory"
 )
 
 // Resolve returns the model of an observed cluster. It is pure and does not change its inputs.
@@ -146,8 +147,9 @@ func (c *Model) resolveNodes(snapshot Snapshot) {
 			ready[n.Name] = kube.NodeReady(&n) == nil
 		}
 	}
-	for _, l := range c.Leaving {
-		if ready[l.Host.Name] {
+	for i, l := range c.Leaving {
+		isReady, registered := ready[l.Host.Name]
+		if c.Leaving[i].Failed = registered && !isReady && l.Host.Role == inventory.Worker; isReady {
 			c.update(l.Host.Name, func(s *HostStatus) { s.NodeReady = true })
 		}
 	}
