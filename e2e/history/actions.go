@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -42,11 +43,7 @@ func (p *Player) commands(arg string) map[string]func() {
 			}
 			p.keepsPause(p.rotating...)
 		},
-		"finish-rotation": func() {
-			if p.rotating != nil && p.cli(append(p.rotating, "--restart-pods")...).Code == 0 {
-				p.cli(append(p.rotating, "--drop-previous")...)
-			}
-		},
+		"finish-rotation": p.finishRotation,
 		"undo-rotation": func() { // The first run pauses if others use the key.
 			if p.rotating != nil && p.cli(append(p.rotating, "--rollback")...).Code == 0 && strings.Contains(p.last.Stderr, "the rollback is paused") {
 				p.Pass(2 * time.Hour) // Pods renew their tokens.
@@ -139,6 +136,20 @@ func (p *Player) up() {
 	}
 	p.paused = false
 	p.cli(words...)
+}
+
+// finishRotation continues the last rotation. A key that pods use is dropped only after they have the new one.
+func (p *Player) finishRotation() {
+	switch {
+	case p.rotating == nil:
+	case slices.Contains(p.rotating, "cluster"):
+		if p.cli(append(p.rotating, "--restart-pods")...).Code == 0 {
+			p.cli(append(p.rotating, "--drop-previous")...)
+		}
+	case p.cli(p.rotating...).Code == 0 && slices.Contains(p.rotating, "--service-account-key"):
+		p.Pass(2 * time.Hour) // Pods renew their tokens.
+		p.cli(append(p.rotating, "--drop-previous")...)
+	}
 }
 
 // try applies a change of the spec, and reverts the edit if the command refuses.

@@ -21,6 +21,7 @@ const usage = `a history is found:1, found:3 or found:5, for the number of contr
 or found:etcd for three with three etcd hosts, followed by:
 ` + syntax + `
 HOST is any machine, MEMBER one with etcd (cp-N or etcd-N), and WORKER w-1 or w-2; upgrade pauses after it, and shrink and lose-majority spare it
+shrink goes from five members to three, or from three to one
 ACTION@N kills the command at step N, and ACTION@N:OTHER lets another action happen there
 emulate starts a reversible upgrade, which undo-upgrade rolls back and upgrade finalizes
 repair follows doctor's steps, and heal ends the faults, except that a destroyed machine never returns

@@ -159,6 +159,8 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 emulate lose-majority:cp-1 repair=0 undo-upgrade=0",
 		"found:3 restore@75:lose-disk:cp-2=1",
 		"found:compact revoke:state@489 configure=0",
+		"found:1 partition:w-1 remove:w-1=0",
+		"found:3 rotate:service-account-key finish-rotation=0",
 		"found:1 grow upgrade@61:lose-disk:cp-2=1",
 		"found:1 grow replace:w-2@28:power-off:cp-1 delete:w-1 lose-disk:cp-2",
 		"found:1 grow shrink:cp-1@13:power-off:cp-1 lose-state heal lose-state=5 repair",
