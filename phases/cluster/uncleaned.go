@@ -94,7 +94,8 @@ func (c *Model) MissedRestore() *remedy.Repair {
 		return nil
 	}
 	r := remedy.Run(remedy.RecoverState, "use the state from after the restore; if there is no copy, update this one from the hosts", remedy.Clusterctl("state recover", c.Spec.Path))
-	if listed := slices.DeleteFunc(c.Inventory.Names(), func(name string) bool { m, ok := c.Etcd.Members.Find(name, ""); return !ok || m.Later }); len(listed) > 0 {
+	// A silent host may belong to either cluster, so only those that responded for the earlier one are named.
+	if listed := slices.DeleteFunc(c.Inventory.Names(), func(name string) bool { m, _ := c.Etcd.Members.Find(name, ""); return m.Endpoint == "" }); len(listed) > 0 {
 		r.SpecEdit = remedy.Textf("remove %s from the spec", strings.Join(listed, ", "))
 	}
 	return r
