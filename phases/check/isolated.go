@@ -92,11 +92,12 @@ func IsolatedInRun(ctx context.Context, in Input) []inventory.Host {
 // isolatedHosts stops a run before its first change if a host cannot pass its health checks.
 func isolatedHosts(ctx context.Context, in Input) (out []finding.Finding) {
 	for _, h := range IsolatedInRun(ctx, in) {
-		state := "the node or its etcd member is unhealthy and reaches no API server on another host"
-		if h.Role == inventory.Etcd {
-			state = "the etcd member is unhealthy and reaches no other member"
-		}
-		out = append(out, finding.Finding{Check: "isolated", Host: h.Name, Severity: finding.SeverityError, Message: state + ", so the run would fail halfway",
+		state := map[inventory.Role]string{
+			inventory.Worker:       "the node is NotReady and reaches no API server",
+			inventory.ControlPlane: "the node or its etcd member is unhealthy and reaches no API server on another host",
+			inventory.Etcd:         "the etcd member is unhealthy and reaches no other member",
+		}[h.Role]
+		out = append(out, finding.Finding{Check: "isolated", Host: h.Name, Severity: finding.SeverityError, Message: state + ", so a run with changes would fail halfway",
 			Remedy: remedy.Text("repair the host's network, or remove the host from the spec")})
 	}
 	return out

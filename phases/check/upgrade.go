@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/kube"
 	"clusterctl/phases/upgrade"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"
 )
@@ -43,7 +44,9 @@ func LookForUpgrade(ctx context.Context, e *engine.Env, parallel int) upgrade.Se
 	apis := make([][]upgrade.API, len(planes))
 	if err == nil {
 		err = fanout.Each(ctx, parallel, planes, func(i int, h inventory.Host) (err error) {
-			apis[i], err = deprecated(ctx, e, h.Name)
+			if apis[i], err = deprecated(ctx, e, h.Name); host.IsTransport(err) {
+				return nil // The host checks report it.
+			}
 			return err
 		})
 	}

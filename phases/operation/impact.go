@@ -228,10 +228,11 @@ func deletedData(c *cluster.Model, s plan.Step) string {
 			return fmt.Sprintf("%s (%s)", want.Title(), strings.TrimPrefix(want.Data, resource.HoldsData))
 		}
 	case resource.Vacant:
-		if want.Reinstall {
+		h, _ := c.Known().Get(want.Host)
+		if want.Reinstall && h.Role != inventory.Etcd {
 			return "the containers, images, pod logs and emptyDir volumes on " + want.Host
 		}
-		if h, _ := c.Known().Get(want.Host); want.Purge && h.Role != inventory.Worker && !c.Inventory.ExternalEtcd {
+		if want.Purge && h.Role != inventory.Worker && !c.Inventory.ExternalEtcd {
 			return "the etcd data on " + want.Host
 		}
 	}

@@ -188,6 +188,7 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 	if err := o.skipIsolatedWorkers(ctx, v, e); err != nil {
 		return err
 	}
+	v.noteUndrained()
 	if v.run.inspect != nil {
 		found, err := v.run.inspect(ctx, v, e)
 		if err != nil {
@@ -280,20 +281,22 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 	}
 	v.noteLeavers(seen)
 	v.noteKept()
-	if v.Planned, err = engine.Plan(c, o.requested(v.run.Runbook), c.Facts); err != nil {
-		return err
-	}
+	v.Planned, err = engine.Plan(c, o.requested(v.run.Runbook), c.Facts)
+	return err
+}
+
+// noteUndrained names the nodes whose pods the final plan does not move.
+func (v *View) noteUndrained() {
 	for s := range engine.Each(v.Planned) {
 		if s.Verb == plan.Drain && v.silent(s.Key.Name) {
 			v.Notes = append(v.Notes, s.Key.Name+" will only be cordoned, because its kubelet does not report and cannot stop its pods")
 		}
 	}
-	for _, name := range cluster.Undrained(c) {
+	for _, name := range cluster.Undrained(v.Prepared.Cluster) {
 		if !v.leftOut(name) {
 			v.Notes = append(v.Notes, fmt.Sprintf("%s will not be drained before its kubelet restarts: no other node for its pods is reachable, Ready and schedulable", name))
 		}
 	}
-	return nil
 }
 
 // checked is what preflight looks at.

@@ -150,7 +150,7 @@ func (o *Operation) specChanges(ctx context.Context) (out []string, err error) {
 		}
 	}
 	for s := range engine.Each(v.Planned) {
-		if !renewsCertificate(s) {
+		if s.Verb != plan.Check && !renewsCertificate(s) {
 			out = append(out, s.Describe())
 		}
 	}

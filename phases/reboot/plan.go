@@ -131,8 +131,21 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 		if single && len(t.Steps) > 0 {
 			p.Notes = append(p.Notes, fmt.Sprintf("the Kubernetes API will be unavailable while %s reboots", t.Name))
 		}
+		if len(t.Steps) > 0 && t.Steps[0] != Verify {
+			err = cmp.Or(err, unreachablePeer(c, t.Host, seen))
+		}
 	}
 	return p, err
+}
+
+// unreachablePeer returns an error if the safety check before the reboot of a host would wait for an unreachable one.
+func unreachablePeer(c *cluster.Model, h inventory.Host, seen cluster.Snapshot) error {
+	for _, peer := range c.Inventory.Hosts {
+		if err := seen.Errors[peer.Name]; err != nil && peer.Role == h.Role && h.Role != inventory.Worker {
+			return fmt.Errorf("cannot safely reboot %s while %s is unreachable: %w", h.Name, peer.Name, err)
+		}
+	}
+	return nil
 }
 
 // rank puts hosts first that an interrupted run had started.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 
 	"k8s.io/client-go/kubernetes"
 
@@ -132,4 +133,11 @@ func (s *site) edit(old, replacement string) {
 		s.t.Fatalf("the spec lacks %q", old)
 	}
 	must(s.t, os.WriteFile(path, []byte(strings.Replace(string(text), old, replacement, 1)), 0o600))
+}
+
+func requireUnsaid(t *testing.T, r history.Result, text string) {
+	t.Helper()
+	if said := strings.Join(strings.Fields(r.Stdout+r.Stderr), " "); strings.Contains(said, text) {
+		t.Errorf("the output has %q:\n%s", text, r.Stdout+r.Stderr)
+	}
 }

@@ -1,0 +1,54 @@
+package simulation
+
+import (
+	"testing"
+	"time"
+
+	"clusterctl/e2e/history"
+)
+
+func TestRebootRefusesWhileAPeerIsUnreachable(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1 w-2")
+		s.Inflict(history.PowerOff, "cp-1")
+		s.Pass(time.Minute)
+		requireUnsaid(t, s.exits(4, "reboot SPEC cp-2 --yes", "cannot safely reboot cp-2 while cp-1 is unreachable"), "waiting")
+		s.exits(0, "reboot SPEC w-1 --yes")
+	})
+}
+
+func TestRotationDoesNotReportUninspectedResourcesAsChanges(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1")
+		s.Inflict(history.PowerOff, "cp-1")
+		s.Pass(time.Minute)
+		requireUnsaid(t, s.exits(4, "certs rotate SPEC --yes", "cp-1"), "other changes")
+	})
+}
+
+func TestUpgradePlanChecksBudgetsWhileAControlPlaneIsUnreachable(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1")
+		s.Inflict(history.PowerOff, "cp-1")
+		s.Pass(time.Minute)
+		s.edit(versions[0], versions[1])
+		requireUnsaid(t, s.exits(4, "upgrade plan SPEC", "cp-1"), "cannot check deprecated APIs")
+	})
+}
+
+func TestReplacementOfAnEtcdHostDeletesNoContainers(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 etcd-1 etcd-2 etcd-3 w-1")
+		requireUnsaid(t, s.exits(0, "replace SPEC etcd-2 --force --yes"), "containers")
+	})
+}
+
+func TestPlanDoesNotCordonASkippedWorker(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1 w-2")
+		s.Inflict(history.Partition, "w-1")
+		s.Pass(time.Minute)
+		s.edit(versions[0], versions[1])
+		requireUnsaid(t, s.exits(4, "up --yes", "w-1 was skipped"), "will only be cordoned")
+	})
+}
