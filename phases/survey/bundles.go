@@ -39,6 +39,10 @@ func (s *survey) loadBundles() (out cluster.Bundles, changed bool, err error) {
 		return out, true, nil
 	}
 	for _, arch := range slices.Sorted(maps.Keys(out.Programs)) {
+		if arch == "" { // The command needs no bundle.
+			out.FormerPrograms[arch] = cluster.Unbuilt(*former)
+			continue
+		}
 		if out.FormerPrograms[arch], err = s.Bundle(former.Kubernetes, arch); err != nil {
 			return out, true, fmt.Errorf("cannot load the %s bundle, which spec.upgradePolicy.emulate needs for a rollback: %w", former.Kubernetes, err)
 		}
