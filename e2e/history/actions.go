@@ -71,6 +71,7 @@ func (p *Player) events(arg string) map[string]func() {
 		"break-network":   func() { p.breakNetwork(arg) },
 		"move":            func() { p.move(arg) },
 		"heal":            p.heal,
+		"settle":          p.settle,
 		"months":          func() { p.changes++; p.Pass(100 * 24 * time.Hour) },
 		"older-state":     func() { p.changes++; p.must(Copy(state, p.Dir+".older")) },
 		"older-spec": func() {

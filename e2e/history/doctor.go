@@ -142,6 +142,23 @@ func (p *Player) converge() {
 		}
 	}
 	p.checkOneCluster()
+}
+
+// settle converges, and then requires that all machines can join the cluster.
+func (p *Player) settle() {
+	p.converge()
+	var status struct{ Unfinished []struct{ Kind string } }
+	p.must(json.Unmarshal([]byte(p.cli("status SPEC -o json").Stdout), &status))
+	if len(*p.spec.members()) < len(p.layout.voters) || len(p.spec.workers) < len(Workers) {
+		p.edit(func(s *settings) { *s.members(), s.workers = p.layout.voters, Workers })
+		if p.up(); p.last.Code != 0 {
+			p.broken("a repaired cluster can grow")
+		}
+	}
+	p.converging, p.paused, p.unsettled = false, false, len(status.Unfinished) > 0
+}
+
+func (p *Player) traceMembers() {
 	var status struct{ Members []struct{ Name string } }
 	p.must(json.Unmarshal([]byte(p.cli("etcd status SPEC -o json").Stdout), &status))
 	for _, m := range status.Members {

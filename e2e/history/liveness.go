@@ -18,7 +18,10 @@ const (
 
 // keepSettled are the actions after which nothing is unfinished, outdated or lost, if they succeed without an interruption.
 var keepSettled = []string{"found", "up", "grow", "add", "configure", "shrink", "remove", "job", "revoke", "reboot", "replace", "hourly-backup", "emulate", "undo-upgrade",
-	string(PowerOff), string(LoseLogin), string(Partition), string(Destroy), "heal"}
+	string(PowerOff), string(LoseLogin), string(Partition), string(Destroy), "heal", "settle"}
+
+// keepSpec are the commands that leave nothing to apply if they refuse.
+var keepSpec = []string{"job", "reboot", "replace", "rotate", "restore"}
 
 // toleratedFault returns the one faulty host of an otherwise settled cluster that has a quorum without it, or "".
 func (p *Player) toleratedFault() string {
@@ -45,7 +48,8 @@ func (p *Player) actLively(action string) {
 	if p.act(action); healthy && p.last.Code != 0 && action != "remove:"+volumeHost {
 		p.broken("each command succeeds on a healthy cluster", fmt.Sprintf("%s, exit code %d", action, p.last.Code))
 	}
-	p.unsettled = p.unsettled || interrupted || p.last.Code != 0 || !slices.Contains(keepSettled, name)
+	unchanged := judged && !changed && p.last.Code != 0 && slices.Contains(keepSpec, name)
+	p.unsettled = p.unsettled || !unchanged && (interrupted || p.last.Code != 0 || !slices.Contains(keepSettled, name))
 	if !judged || p.last.Code == 0 {
 		return
 	}

@@ -81,6 +81,7 @@ func (p *Player) Play(actions []string) {
 	}
 	p.during = nil
 	p.converge()
+	p.traceMembers()
 	p.restoreAtTheEnd(actions)
 }
 

@@ -48,6 +48,7 @@ var (
 	AnnouncesOutage        = regexp.MustCompile(`API downtime: +[^n ]|API will be unavailable`)
 	AnnouncesRestore       = regexp.MustCompile(`etcd is restored from a backup`)
 	AnnouncesRevokedTokens = regexp.MustCompile(`invalidates all service account tokens|tokens that (another key|the new key has) signed will stop working`)
+	AnnouncesUnlistedNode  = regexp.MustCompile(`node cp-\d+ is not in the spec`)
 	AnnouncesDowngrade     = regexp.MustCompile(`Kubernetes: +v\S+ -> v\S+\n(.*\n)+.*etcd is restored from a backup`)
 )
 

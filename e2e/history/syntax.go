@@ -11,7 +11,7 @@ const syntax = `  grow|add(:WORKER)?|shrink:MEMBER|remove:WORKER
   up|configure|upgrade(:HOST)?|emulate|undo-upgrade
   job:(certificates|repair|backup)|hourly-backup|restore|repair
   rotate:(etcd|cluster|front-proxy|service-account-key|encryption-key)|(finish|undo)-rotation|revoke:(kubeconfig|state)
-  (reboot|replace|power-off|destroy|lose-login|partition):HOST|heal
+  (reboot|replace|power-off|destroy|lose-login|partition):HOST|heal|settle
   restart:(kubelet|flanneld|containerd|kube-proxy|clusterctl-balancer):HOST|delete:(HOST|dns-(deployment|service|config|account))
   break-network:(routes|neighbors|link|bridge|subnet|rules):HOST|move:WORKER
   (lose-disk|lose-majority):MEMBER
@@ -25,6 +25,7 @@ shrink goes from five members to three, or from three to one
 ACTION@N kills the command at step N, and ACTION@N:OTHER lets another action happen there
 emulate starts a reversible upgrade, which undo-upgrade rolls back and upgrade finalizes
 repair follows doctor's steps, and heal ends the faults, except that a destroyed machine never returns
+settle ends the faults, requires doctor's steps to repair the cluster, and adds all machines to it
 delete removes a host's Node or a part of cluster DNS; break-network and move need real hosts`
 
 // Validate returns an error with the syntax if a history has a mistake.

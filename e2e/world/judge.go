@@ -31,6 +31,7 @@ const (
 	noDrain
 	revocation
 	downgrade
+	unlisted
 )
 
 var stopsControlPlane = regexp.MustCompile(`^stop (etcd|kube-apiserver)`)
@@ -46,6 +47,8 @@ func (e excuse) pattern(s *step) *regexp.Regexp {
 		return history.AnnouncesNoDrain(s.host)
 	case e == downgrade && strings.HasSuffix(s.what, apiServer): // The nodes follow the restored control plane.
 		return history.AnnouncesDowngrade
+	case e == unlisted:
+		return history.AnnouncesUnlistedNode
 	case e == revocation && s.started:
 		return history.AnnouncesRevokedTokens
 	}

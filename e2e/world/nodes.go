@@ -1,11 +1,13 @@
 package world
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -56,6 +58,7 @@ func (w *World) control() {
 	for db, machines := range nodes {
 		db.runPods(machines)
 	}
+	w.publishAPIServers()
 	managed := map[*database]bool{}
 	for _, m := range w.planes {
 		if p, db := m.client(manager); p != nil && !managed[db] {
@@ -63,6 +66,21 @@ func (w *World) control() {
 			db.watchNodes()
 			db.publishCA(string(p.saw[p.flag("root-ca-file")].bytes()))
 			db.runWorkloads()
+		}
+	}
+}
+
+// publishAPIServers keeps the endpoints of the Service "kubernetes" of each cluster current.
+func (w *World) publishAPIServers() {
+	serving := map[*database][]string{}
+	for _, p := range w.all(apiServer) {
+		if p.storage != nil {
+			serving[p.storage] = append(serving[p.storage], p.address.String())
+		}
+	}
+	for db, addresses := range serving {
+		if old := get[*discoveryv1.EndpointSlice](db, "endpointslices", "default", "kubernetes"); old == nil || !slices.Equal(old.Endpoints[0].Addresses, addresses) {
+			db.put("endpointslices", &discoveryv1.EndpointSlice{ObjectMeta: named("default", "kubernetes"), Endpoints: []discoveryv1.Endpoint{{Addresses: addresses}}})
 		}
 	}
 }

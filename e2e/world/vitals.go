@@ -45,8 +45,10 @@ func (w *World) vitals() map[vital]bool {
 	}
 	members := slices.DeleteFunc(slices.Clone(servers), func(p *process) bool { return !newest.includes(p.name) })
 	for _, server := range servers {
-		out[vital{"the decryption of Secrets by " + server.name, never}] = server.decrypts()
-		if slices.Contains(members, server) {
+		if !slices.Contains(members, server) { // No command can update a removed host that has returned.
+			out[vital{"the decryption of Secrets by the removed host " + server.name, unlisted}] = server.decrypts()
+		} else {
+			out[vital{"the decryption of Secrets by " + server.name, never}] = server.decrypts()
 			out[vital{"the service account tokens on " + server.name, revocation}] = w.acceptsTokens(server, members)
 			for _, proxy := range members {
 				out[vital{"the trust of " + server.name + " in the front proxy of " + proxy.name, never}] = w.trusts(server.now("requestheader-client-ca-file"), proxy.now("proxy-client-cert-file"))

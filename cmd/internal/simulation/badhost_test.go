@@ -52,3 +52,15 @@ func TestPlanDoesNotCordonASkippedWorker(t *testing.T) {
 		requireUnsaid(t, s.exits(4, "up --yes", "w-1 was skipped"), "will only be cordoned")
 	})
 }
+
+func TestKeyRotationRefusesWhileARemovedHostServes(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1")
+		s.Inflict(history.PowerOff, "cp-3")
+		s.Pass(time.Minute)
+		s.reach("cp-1 w-1")
+		s.Inflict(history.PowerOn, "cp-3")
+		s.Pass(time.Minute)
+		s.exits(3, "certs rotate SPEC --encryption-key --yes", "is serving this cluster, but its host is not in the spec", "--allow-remove cp-3")
+	})
+}

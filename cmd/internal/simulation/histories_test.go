@@ -15,7 +15,8 @@ import (
 	"clusterctl/e2e/history"
 )
 
-const length = 8 // of a generated history
+// generate returns the history of a seed.
+func generate(seed uint64) []string { return history.WithPairs(seed, history.Generate(seed, 8)) }
 
 // TestReplay plays the seed or the actions in the variable HISTORY. The other tests run it in a process for each history.
 func TestReplay(t *testing.T) {
@@ -24,7 +25,7 @@ func TestReplay(t *testing.T) {
 		t.Skip("HISTORY is not set")
 	}
 	if seed, err := strconv.ParseUint(actions[0], 10, 64); err == nil {
-		actions = history.Generate(seed, length)
+		actions = generate(seed)
 	}
 	must(t, history.Validate(actions))
 	simulate(t, history.Machines(actions), func(t *testing.T, s *site) {
@@ -70,7 +71,7 @@ func playSeeds(t *testing.T, first, last uint64) {
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			actions := history.Generate(seed, length)
+			actions := generate(seed)
 			t.Log(actions)
 			broken, log := play(t, actions)
 			if broken == "" {
@@ -155,6 +156,8 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 delete:w-2 upgrade:w-1",
 		"found:etcd lose-majority:etcd-2 repair older-state",
 		"found:3 emulate=0 undo-upgrade=0 emulate=0",
+		"found:3 emulate reboot:w-1=0",
+		"found:3 revoke:state@255:power-off:cp-3 repair settle",
 		"found:3 emulate=0 restore=0 undo-upgrade=0",
 		"found:3 emulate lose-majority:cp-1 repair=0 undo-upgrade=0",
 		"found:3 restore@75:lose-disk:cp-2=1",
@@ -180,7 +183,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 
 func TestHistorySyntax(t *testing.T) {
 	for seed := range uint64(1000) {
-		must(t, history.Validate(history.WithNetworkFaults(seed, history.Generate(seed, length))))
+		must(t, history.Validate(history.WithNetworkFaults(seed, generate(seed))))
 	}
 	for _, actions := range []string{"grow", "found:3 backup", "found:3 replace:nosuch", "found:1 grow@x", "found:1 up@3:explode"} {
 		if history.Validate(strings.Fields(actions)) == nil {

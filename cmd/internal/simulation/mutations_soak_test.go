@@ -11,8 +11,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"clusterctl/e2e/history"
 )
 
 type edit struct{ file, from, to string }
@@ -48,8 +46,8 @@ func TestHistoriesFindPastFaults(t *testing.T) {
 	for _, m := range mutations {
 		t.Run(m.name, func(t *testing.T) {
 			binary, relevant := mutate(t, m.edits), regexp.MustCompile(m.histories)
-			for seed := uint64(1); seed <= 500; seed++ {
-				actions := history.Generate(seed, length)
+			for seed := uint64(1); seed <= 100; seed++ {
+				actions := generate(seed)
 				if !relevant.MatchString(strings.Join(actions, " ")) {
 					continue
 				}
