@@ -121,7 +121,8 @@ func (h shell) change(what string, do func() error) error {
 		return do()
 	}
 	return h.session.change(h.machine, h.sent, what, func() error {
-		if !h.session.holdsLock() || h.changer != h.session && h.changer.holdsLock() {
+		// A fault can end the lock while a request is on its way.
+		if !h.session.holdsLock() && h.faulted.Before(h.sent) || h.changer != h.session && h.changer.holdsLock() {
 			h.violations = append(h.violations, history.Violation{Text: fmt.Sprintf("a run changes a host without the lock: %.80s on %s", what, h.name)})
 		}
 		h.changer = h.session
@@ -136,6 +137,9 @@ func (h shell) Put(ctx context.Context, files ...host.File) error {
 	h.usage.Commands++
 	h.sent = time.Now()
 	for _, f := range files {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		err := h.change("write "+f.Path, func() error {
 			content, err := f.Open()
 			if err != nil {
@@ -144,11 +148,11 @@ func (h shell) Put(ctx context.Context, files ...host.File) error {
 			h.put(f.Path, file{mode: f.Mode, owner: f.Owner, text: string(must(io.ReadAll(content)))})
 			return content.Close()
 		})
-		if err != nil || ctx.Err() != nil {
-			return cmp.Or(err, ctx.Err())
+		if err != nil {
+			return err
 		}
 	}
-	return nil
+	return ctx.Err()
 }
 
 func (h shell) Dial(ctx context.Context, network, address string) (net.Conn, error) {

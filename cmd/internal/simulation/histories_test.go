@@ -157,6 +157,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:etcd lose-majority:etcd-2 repair older-state",
 		"found:3 emulate=0 undo-upgrade=0 emulate=0",
 		"found:3 emulate reboot:w-1=0",
+		"found:1 restart:kubelet:cp-1 revoke:state@187:lose-disk:cp-1=4",
 		"found:3 revoke:state@255:power-off:cp-3 repair settle",
 		"found:3 emulate=0 restore=0 undo-upgrade=0",
 		"found:3 emulate lose-majority:cp-1 repair=0 undo-upgrade=0",
