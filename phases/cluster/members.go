@@ -42,9 +42,14 @@ func (c *Model) Bootstraps(h inventory.Host) bool {
 	})
 }
 
-// Joiners are the hosts whose members have to be added, in order: one after the other.
+// Joiners are the hosts whose members have to be added, in order. A learner comes first, because etcd admits only one.
 func (c *Model) Joiners() []inventory.Host {
-	return slices.DeleteFunc(c.InScope(c.Inventory.Members()), func(h inventory.Host) bool { return !c.Joins(h) })
+	all := slices.DeleteFunc(c.InScope(c.Inventory.Members()), func(h inventory.Host) bool { return !c.Joins(h) })
+	i := slices.IndexFunc(all, func(h inventory.Host) bool { m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h)); return ok && !m.Voter })
+	if i > 0 {
+		return slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	}
+	return all
 }
 
 // Moved returns the hosts of members that have another address than the list says, in an order in which each new one is free:
@@ -134,9 +139,9 @@ func (c *Model) etcdStart(h inventory.Host) components.EtcdStart {
 		return components.EtcdStart{}
 	}
 	out := components.EtcdStart{Existing: true, Members: c.entries()}
-	for _, j := range c.Inventory.Members() {
+	for _, j := range c.Joiners() {
 		m := components.EtcdMember{Name: j.Name, PeerURL: PeerURL(j)}
-		if c.Joins(j) && !slices.ContainsFunc(out.Members, func(o components.EtcdMember) bool { return o.PeerURL == m.PeerURL }) {
+		if !slices.ContainsFunc(out.Members, func(o components.EtcdMember) bool { return o.PeerURL == m.PeerURL }) {
 			out.Members = append(out.Members, m)
 		}
 		if j.Name == h.Name {

@@ -263,6 +263,11 @@ func replaceRefusals(c *Model) []finding.Finding {
 	if err := c.Etcd.Members.MayRemove(m.ID); err != nil {
 		return []finding.Finding{finding.Refusal(c.Etcd.Replacing, "cannot replace this host: "+err.Error(), c.regainQuorum())}
 	}
+	for _, h := range c.Joiners() {
+		if _, known := c.Before.Get(h.Name); known && m.Voter && m.Alive && !c.Rejoins(h.Name) {
+			return []finding.Finding{finding.RefusalWith(m.Name, "cannot replace a working etcd member before "+h.Name+" has joined", remedy.Up("finish adding that member", c.Spec.Path))}
+		}
+	}
 	return nil
 }
 

@@ -64,3 +64,13 @@ func TestKeyRotationRefusesWhileARemovedHostServes(t *testing.T) {
 		s.exits(3, "certs rotate SPEC --encryption-key --yes", "is serving this cluster, but its host is not in the spec", "--allow-remove cp-3")
 	})
 }
+
+func TestReplaceRefusesUntilAnEarlierReplacementHasFinished(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1")
+		s.run("replace SPEC cp-3 --force --yes", &history.Interruption{After: 25})
+		s.exits(3, "replace SPEC cp-1 --force --yes", "cannot replace a working etcd member before cp-3 has joined", "finish adding that member: clusterctl up")
+		s.exits(0, "up --yes")
+		s.exits(0, "replace SPEC cp-1 --force --yes")
+	})
+}
