@@ -155,7 +155,7 @@ func (p *Player) settle() {
 			p.broken("a repaired cluster can grow")
 		}
 	}
-	p.converging, p.paused, p.unsettled = false, false, len(status.Unfinished) > 0
+	p.converging, p.paused, p.announced, p.unsettled = false, false, "", len(status.Unfinished) > 0
 }
 
 func (p *Player) traceMembers() {

@@ -39,6 +39,7 @@ type Player struct {
 	rotating      []string // the flags of the last rotation
 	paused        bool
 	unsettled     bool         // see keepSettled
+	announced     string       // the loss of tokens to which the operator has agreed in an unfinished recovery
 	leaked        *tls.Config  // a credential from before a revocation
 	changes       int          // by events
 	steps         atomic.Int64 // of the current action
@@ -151,7 +152,7 @@ func (p *Player) cli(words ...string) Result {
 		p.T.Log(said[max(strings.Index(said, "\nerror"), len(said)-1500, 0):])
 	}
 	for _, v := range p.Violations() {
-		if v.Unless == nil || !v.Unless.MatchString(said) {
+		if v.Unless == nil || !v.Unless.MatchString(said+p.announced) {
 			p.T.Log(said[:min(len(said), 1000)])
 			p.broken(v.Text)
 		}
