@@ -86,10 +86,10 @@ func fullAndBusyControlPlane(t *testing.T, c *harness.Cluster) {
 	config.QPS, config.Impersonate.UserName = -1, "system:serviceaccount:default:crawler"
 	ctx, cancel := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
-	for range 20 {
+	for range 80 { // Twice the seats, so that requests wait on a fast machine too.
 		clients.Go(func() {
 			for api := kubernetes.NewForConfigOrDie(config); ctx.Err() == nil; {
-				_, _ = api.CoreV1().Secrets("default").List(ctx, metav1.ListOptions{Limit: 2}) // Rejections are expected.
+				_, _ = api.CoreV1().Secrets("default").List(ctx, metav1.ListOptions{Limit: 4}) // Rejections are expected.
 			}
 		})
 	}
