@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"clusterctl/phases/access"
 	"clusterctl/phases/engine"
@@ -28,8 +29,14 @@ func (o *Operation) Revoke(ctx context.Context, leaked string, materials []pki.M
 	}
 	o.revokes, o.lostWorkers = leaked, map[string]bool{}
 	defer o.withoutIsolatedWorkers(ctx)()
+	if materials, err = o.lockingOutRemovedServers(materials); err != nil {
+		return nil, err
+	}
 	result, err := o.revoke(ctx, stored, materials)
 	if err != nil {
+		if stranger := o.alone(ctx); errors.As(stranger, new(*remedy.RefusedError)) { // Its controller manager can keep publishing the leaked CA.
+			err = errors.Join(err, errors.New(stranger.Error())) // A refusal's exit code would claim that nothing has changed.
+		}
 		err = errors.Join(err, errors.New(pending.List(pending.Records{Spec: o.Spec.Path, Leaked: []string{leaked}})[0].Text()))
 	} else {
 		err = o.closeRevocation()
@@ -38,6 +45,22 @@ func (o *Operation) Revoke(ctx context.Context, leaked string, materials []pki.M
 		}
 	}
 	return result, cmp.Or(err, o.saveKeys(ctx))
+}
+
+// lockingOutRemovedServers adds the etcd CA if a control plane was removed without a cleanup. Its API server would accept
+// the leaked credential.
+func (o *Operation) lockingOutRemovedServers(materials []pki.Material) ([]pki.Material, error) {
+	const etcdCA = pki.Material(pki.EtcdCA)
+	id, _, err := o.State.Identity()
+	removed := inventory.Inventory{Hosts: inventory.Inventory{Hosts: id.Uncleaned}.ControlPlanes()}.Names()
+	danger := "these removed control-plane hosts were not cleaned up, and would accept the leaked credential: " + strings.Join(removed, ", ")
+	if len(removed) > 0 && o.Spec.Spec.Etcd.External != nil {
+		o.warn("certificates", "%s; %s", danger, remedy.Text("erase them, or revoke their access to etcd"))
+	} else if len(removed) > 0 && !slices.Contains(materials, etcdCA) {
+		o.warn("certificates", "%s; the command also replaces the etcd CA, which ends their access to the cluster's data", danger)
+		return append(slices.Clone(materials), etcdCA), nil
+	}
+	return materials, err
 }
 
 func (o *Operation) closeRevocation() error {
