@@ -16,7 +16,6 @@ import (
 	"clusterctl/phases/kube"
 	"clusterctl/phases/upgrade"
 	"clusterctl/provision/fanout"
-	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"
 )
@@ -44,8 +43,8 @@ func LookForUpgrade(ctx context.Context, e *engine.Env, parallel int) upgrade.Se
 	apis := make([][]upgrade.API, len(planes))
 	if err == nil {
 		err = fanout.Each(ctx, parallel, planes, func(i int, h inventory.Host) (err error) {
-			if apis[i], err = deprecated(ctx, e, h.Name); host.IsTransport(err) {
-				return nil // The host checks report it.
+			if apis[i], err = deprecated(ctx, e, h.Name); err != nil && e.Serving(ctx, h.Name) != nil {
+				return nil // Other checks report this server.
 			}
 			return err
 		})

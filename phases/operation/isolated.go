@@ -56,6 +56,7 @@ func (o *Operation) skipIsolatedWorkers(ctx context.Context, v *View, e *engine.
 	for _, h := range check.IsolatedInRun(ctx, o.checkInput(v, e)) {
 		if h.Role == inventory.Worker && h.Name != e.Cluster.Replace.Host {
 			v.isolated, v.left = append(v.isolated, h), append(v.left, fmt.Errorf("%s was skipped: %w", h.Name, isolatedHost{h}.err()))
+			v.Notes = append(v.Notes, "this run skips "+h.Name+", because the node is NotReady and reaches no API server")
 		}
 	}
 	if len(v.isolated) > 0 {

@@ -49,19 +49,16 @@ func TestPlanDoesNotCordonASkippedWorker(t *testing.T) {
 		s.Inflict(history.Partition, "w-1")
 		s.Pass(time.Minute)
 		s.edit(versions[0], versions[1])
-		requireUnsaid(t, s.exits(4, "up --yes", "w-1 was skipped"), "will only be cordoned")
+		requireUnsaid(t, s.exits(4, "up --yes", "note: this run skips w-1", "w-1 was skipped"), "will only be cordoned")
 	})
 }
 
 func TestKeyRotationRefusesWhileARemovedHostServes(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
-		s.reach(three + " w-1")
-		s.Inflict(history.PowerOff, "cp-3")
+		removeWhileOff(s)
+		s.Inflict(history.PowerOn, "cp-1")
 		s.Pass(time.Minute)
-		s.reach("cp-1 w-1")
-		s.Inflict(history.PowerOn, "cp-3")
-		s.Pass(time.Minute)
-		s.exits(3, "certs rotate SPEC --encryption-key --yes", "is serving this cluster, but its host is not in the spec", "--allow-remove cp-3")
+		s.exits(3, "certs rotate SPEC --encryption-key --yes", "is serving this cluster, but its host is not in the spec", "--allow-remove cp-1")
 	})
 }
 
@@ -73,4 +70,35 @@ func TestReplaceRefusesUntilAnEarlierReplacementHasFinished(t *testing.T) {
 		s.exits(0, "up --yes")
 		s.exits(0, "replace SPEC cp-1 --force --yes")
 	})
+}
+
+func TestRevocationLocksOutARemovedControlPlane(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		removeWhileOff(s)
+		s.exits(0, "certs revoke SPEC --leaked kubeconfig --yes", "would accept the leaked credential: cp-1", "also replaces the etcd CA")
+		s.Inflict(history.PowerOn, "cp-1")
+		s.Pass(time.Minute)
+		_, disconnect, err := history.Client(t.Context(), s.Console("cp-1"))
+		if disconnect(); err == nil {
+			t.Error("the API server on cp-1 serves a certificate of the revoked CA")
+		}
+	})
+}
+
+func TestRevocationNamesTheRemovedControlPlaneThatBlocksIt(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		removeWhileOff(s)
+		s.Inflict(history.PowerOn, "cp-1")
+		s.Pass(time.Minute)
+		s.exits(1, "certs revoke SPEC --leaked kubeconfig --yes", "is serving this cluster, but its host is not in the spec")
+		s.exits(0, "up SPEC --allow-remove cp-1 --yes")
+		s.exits(0, "certs revoke SPEC --leaked kubeconfig --yes")
+	})
+}
+
+func removeWhileOff(s *site) {
+	s.reach(three + " w-1")
+	s.Inflict(history.PowerOff, "cp-1")
+	s.Pass(time.Minute)
+	s.reach("cp-2 w-1")
 }
