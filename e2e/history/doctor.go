@@ -151,7 +151,10 @@ func (p *Player) settle() {
 	p.must(json.Unmarshal([]byte(p.cli("status SPEC -o json").Stdout), &status))
 	if len(*p.spec.members()) < len(p.layout.voters) || len(p.spec.workers) < len(Workers) {
 		p.edit(func(s *settings) { *s.members(), s.workers = p.layout.voters, Workers })
-		if p.up(); p.last.Code != 0 {
+		if p.up(); p.last.Code != 0 { // A removed host can still have its data.
+			p.converge()
+		}
+		if len(*p.spec.members()) < len(p.layout.voters) {
 			p.broken("a repaired cluster can grow")
 		}
 	}

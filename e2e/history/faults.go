@@ -22,6 +22,7 @@ func (p *Player) heal() {
 			p.Inflict(ends[p.faults[name]], name)
 			delete(p.faults, name)
 			p.changes++
+			p.unsettled = p.unsettled || slices.Contains(without(p.layout.voters, *p.spec.members()...), name) // A removed member has returned.
 		}
 	}
 	p.Pass(30 * time.Second)

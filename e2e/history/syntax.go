@@ -17,7 +17,8 @@ const syntax = `  grow|add(:WORKER)?|shrink:MEMBER|remove:WORKER
   (lose-disk|lose-majority):MEMBER
   older-state|older-spec|lose-state|second-operator|months`
 
-const usage = `a history is found:1, found:3 or found:5, for the number of control planes, found:compact for three without workers,
+// Usage explains the actions.
+const Usage = `a history is found:1, found:3 or found:5, for the number of control planes, found:compact for three without workers,
 or found:etcd for three with three etcd hosts, followed by:
 ` + syntax + `
 HOST is any machine, MEMBER one with etcd (cp-N or etcd-N), and WORKER w-1 or w-2; upgrade pauses after it, and shrink and lose-majority spare it
@@ -36,7 +37,7 @@ func Validate(actions []string) error {
 	valid := regexp.MustCompile(fmt.Sprintf(`^%s(@[1-9]\d*(:%[1]s)?)?$`, names.Replace(oneOf(strings.Fields(syntax)...))))
 	for i, action := range actions {
 		if i == 0 && (l.voters == nil || !strings.HasPrefix(action, "found:")) || i > 0 && !valid.MatchString(action) {
-			return fmt.Errorf("invalid action %q; %s", action, usage)
+			return fmt.Errorf("invalid action %q; %s", action, Usage)
 		}
 	}
 	return nil

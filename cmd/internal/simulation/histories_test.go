@@ -24,6 +24,9 @@ func TestReplay(t *testing.T) {
 	if len(actions) == 0 {
 		t.Skip("HISTORY is not set")
 	}
+	if actions[0] == "help" {
+		t.Skip(history.Usage)
+	}
 	if seed, err := strconv.ParseUint(actions[0], 10, 64); err == nil {
 		actions = generate(seed)
 	}
@@ -157,6 +160,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:etcd lose-majority:etcd-2 repair older-state",
 		"found:3 emulate=0 undo-upgrade=0 emulate=0",
 		"found:3 emulate reboot:w-1=0",
+		"found:etcd power-off:etcd-1 repair heal restore lose-state settle",
 		"found:etcd replace:etcd-3@25 replace:etcd-1=3",
 		"found:5 replace:cp-3@40 lose-disk:cp-1 replace:cp-1",
 		"found:1 grow revoke:state@250:lose-disk:cp-1 lose-state",
