@@ -81,6 +81,9 @@ func Steps(in Input, d Diagnosis) []Step {
 			runs := f.Repair != nil && len(f.Repair.Command) > 0
 			switch {
 			case f.Remedy == "", !f.Blocks() && f.Code != UnfinishedRun:
+			case in.Outage != nil && runs && f.Repair.Kind == remedy.RecoverState && f.Host != "":
+				// This host may have the newest data, which a restore can use only with a matching state.
+				return render(append(in.stepsOf(f), step{Repair: remedy.Repair{Action: "run doctor again for the steps that regain the quorum"}}))
 			case in.Outage != nil && (runs || f.Layer == finding.Etcd || slices.Contains(in.Outage.Down, f.Host)):
 			case runs && f.Repair.TryFirst != "" && len(c.Findings) > mostFallbacks:
 				manual.Action = f.Repair.TryFirst
