@@ -63,6 +63,8 @@ func (p *Player) follow(steps []step) {
 		} else if strings.Contains(s.Action, "add the host to the spec") { // A removed host has returned, and no state knows its address.
 			p.edit(func(s *settings) { *s.members(), s.workers = slices.Clone(p.layout.voters), Workers })
 			p.up()
+		} else if strings.HasPrefix(s.Action, "shut down that machine") {
+			p.shutDownRemovedServers()
 		} else if s.EditsSpec {
 			p.giveUp(slices.DeleteFunc(slices.Clone(p.layout.voters), func(name string) bool { return !strings.Contains(s.Action, name) }))
 		}

@@ -46,6 +46,16 @@ func (p *Player) destroy(name string) {
 	}
 }
 
+// shutDownRemovedServers switches off for good the control planes that the spec lacks, and deletes their Nodes.
+func (p *Player) shutDownRemovedServers() {
+	for _, name := range without(p.layout.servers(), p.spec.planes...) {
+		if p.inflict(PowerOff, name); p.faults[name] == PowerOff {
+			p.destroyed[name] = true
+			p.deleteObject(name)
+		}
+	}
+}
+
 // recreateDestroyed gives the spec an empty machine for each destroyed one that it lists, once the faults have stopped.
 func (p *Player) recreateDestroyed() {
 	for _, name := range slices.Concat(p.spec.planes, p.spec.etcd, p.spec.workers) {
