@@ -107,7 +107,7 @@ func (p *Player) checkNodes(_ string, api kubernetes.Interface) {
 	p.must(err)
 	var names []string
 	version := p.spec.version
-	if p.spec.emulate {
+	if p.spec.emulate && (!p.finalized || nodes.Items[0].Status.NodeInfo.KubeletVersion != version) {
 		version = p.Versions[0]
 	}
 	for _, n := range nodes.Items {

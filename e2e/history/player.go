@@ -38,6 +38,7 @@ type Player struct {
 	last          Result
 	rotating      []string // the flags of the last rotation
 	paused        bool
+	finalized     bool         // a spec has asked for the irreversible upgrade, after which emulate can have no effect
 	unsettled     bool         // see keepSettled
 	announced     string       // the loss of tokens to which the operator has agreed in an unfinished recovery
 	leaked        *tls.Config  // a credential from before a revocation
@@ -102,6 +103,7 @@ func (p *Player) path() string { return filepath.Join(p.Dir, "cluster.yaml") }
 func (p *Player) edit(change func(*settings)) {
 	p.earlier = p.spec
 	change(&p.spec)
+	p.finalized = p.finalized || p.spec.version == p.Versions[1] && !p.spec.emulate
 	p.recreateDestroyed()
 	hosts := func(names []string) (out string) {
 		for _, name := range names {
