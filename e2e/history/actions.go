@@ -88,11 +88,7 @@ func (p *Player) events(arg string) map[string]func() {
 				p.must(Copy(p.Dir+".lost", state))
 			}
 			p.must(os.RemoveAll(state))
-			r := p.cli("state recover SPEC --yes")
-			if r.Code != 0 { // The next run applies the recovered keys.
-				p.announced = AnnouncesRevokedTokens.FindString(r.Stdout + r.Stderr)
-			}
-			if r.Code == 3 && !strings.Contains(r.Stderr, "the state is saved") { // The operator has to find a copy.
+			if r := p.cli("state recover SPEC --yes"); r.Code == 3 && !strings.Contains(r.Stderr, "the state is saved") { // The operator has to find a copy.
 				p.must(Copy(state, p.Dir+".lost"))
 			} else if strings.Contains(r.Stdout+r.Stderr, "keep removed control-plane and etcd hosts off") {
 				for _, name := range without(p.layout.voters, *p.spec.members()...) {

@@ -86,6 +86,10 @@ func (p *Player) consenting(words ...string) Result {
 		p.edit(func(s *settings) { s.version, s.emulate = version[1], false })
 		r = p.cli(words...)
 	}
+	if strings.Contains(r.Stderr, "spec.upgradePolicy.emulate to true") {
+		p.edit(func(s *settings) { s.version, s.emulate = p.Versions[1], true })
+		r = p.cli(words...)
+	}
 	if strings.Contains(r.Stderr, "to allow this, set spec.allowRemove") {
 		p.edit(func(s *settings) { s.allowRemove = true })
 		r = p.cli(words...)

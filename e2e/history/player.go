@@ -153,6 +153,9 @@ func (p *Player) cli(words ...string) Result {
 	if p.T.Logf("clusterctl %s: exit code %d", line, p.last.Code); p.last.Code > 0 && !strings.Contains(line, "-o json") {
 		p.T.Log(said[max(strings.Index(said, "\nerror"), len(said)-1500, 0):])
 	}
+	if strings.HasPrefix(line, "state recover") && p.last.Code != 0 { // The next run applies the recovered keys.
+		p.announced += AnnouncesRevokedTokens.FindString(said)
+	}
 	for _, v := range p.Violations() {
 		if v.Unless == nil || !v.Unless.MatchString(said+p.announced) {
 			p.T.Log(said[:min(len(said), 1000)])

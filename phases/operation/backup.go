@@ -380,8 +380,12 @@ func (v View) keepsVersion() error {
 	if len(v.Path.Stops) == 0 {
 		return nil
 	}
+	c, emulate := v.Prepared.Cluster, ""
+	if !c.Emulating.None() {
+		emulate = " and spec.upgradePolicy.emulate to true,"
+	}
 	return remedy.Refuse("a restore cannot be combined with a version change; %s", remedy.Textf(
-		"set spec.kubernetes.version to the running version, %s, for the restore", v.Prepared.Cluster.Running.Of("kube-apiserver")))
+		"set spec.kubernetes.version to the running version, %s,%s for the restore", c.Running.Of("kube-apiserver"), emulate))
 }
 
 // noteFormer names hosts that cannot be reached and may serve the former data when they return.

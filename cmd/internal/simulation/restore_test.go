@@ -74,3 +74,12 @@ func TestImportTakesTheClusterLock(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoreDuringAReversibleUpgradeNamesTheSpecThatItNeeds(t *testing.T) {
+	t.Parallel()
+	broken, log := play(t, strings.Fields("found:3 emulate lose-disk:cp-2 lose-disk:cp-3 upgrade"))
+	want := "set spec.kubernetes.version to the running version, " + versions[1] + ", and spec.upgradePolicy.emulate to true, for the restore"
+	if broken != "" || !strings.Contains(log, want) {
+		t.Errorf("want %q:\n%s", want, log)
+	}
+}
