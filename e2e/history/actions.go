@@ -95,6 +95,10 @@ func (p *Player) events(arg string) map[string]func() {
 					p.destroyed[name] = p.faults[name] == PowerOff
 				}
 			}
+			if recovery := p.last; recovery.Code == 0 && len(*p.spec.members()) == 1 { // The command advises it, and no other copy is left.
+				p.runJob("backup")
+				p.last = recovery
+			}
 		},
 		"lose-majority": func() {
 			for _, name := range without(p.layout.voters, arg) {

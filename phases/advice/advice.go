@@ -71,7 +71,7 @@ func Steps(in Input, d Diagnosis) []Step {
 	if restore, interrupted := pending.Find(in.Unfinished, pending.InterruptedRestore); interrupted {
 		return render([]step{{Repair: *remedy.Run(remedy.Restore, "finish the interrupted restore", restore.Command())}})
 	}
-	var steps, inspections []step
+	var steps, inspections, afterOutage []step
 	for n, c := range d.Causes {
 		first := d.Findings[c.Findings[0]]
 		d.Causes[n].HasStep = first.Repair != nil && (first.Blocks() || first.Code == UnfinishedRun) || in.Outage != nil && first.Layer == finding.Etcd
@@ -84,6 +84,8 @@ func Steps(in Input, d Diagnosis) []Step {
 			case in.Outage != nil && runs && f.Repair.Kind == remedy.RecoverState && f.Host != "":
 				// This host may have the newest data, which a restore can use only with a matching state.
 				return render(append(in.stepsOf(f), step{Repair: remedy.Repair{Action: "run doctor again for the steps that regain the quorum"}}))
+			case in.Outage != nil && runs && f.Repair.Kind == remedy.RecoverState:
+				afterOutage = merge(afterOutage, in.stepsOf(f)...)
 			case in.Outage != nil && (runs || f.Layer == finding.Etcd || slices.Contains(in.Outage.Down, f.Host)):
 			case runs && f.Repair.TryFirst != "" && len(c.Findings) > mostFallbacks:
 				manual.Action = f.Repair.TryFirst
@@ -99,7 +101,7 @@ func Steps(in Input, d Diagnosis) []Step {
 	}
 	slices.SortStableFunc(steps, func(a, b step) int { return int(a.rank - b.rank) })
 	if in.Outage != nil {
-		steps = append(steps, in.Outage.steps(in.Spec)...)
+		steps = slices.Concat(steps, in.Outage.steps(in.Spec), afterOutage)
 	}
 	if len(steps) == 0 {
 		return render(inspections)

@@ -160,6 +160,8 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:etcd lose-majority:etcd-2 repair older-state",
 		"found:3 emulate=0 undo-upgrade=0 emulate=0",
 		"found:3 emulate reboot:w-1=0",
+		"found:1 lose-state=0 lose-disk:cp-1",
+		"found:compact lose-state replace:cp-2@25:lose-disk:cp-1 older-state",
 		"found:3 emulate replace:cp-2@22:lose-disk:cp-3 upgrade:cp-2",
 		"found:1 grow rotate:encryption-key revoke:state@82:lose-disk:cp-1 older-state",
 		"found:3 emulate upgrade older-spec=0",
