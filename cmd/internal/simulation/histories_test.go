@@ -166,7 +166,6 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 grow rotate:encryption-key revoke:state@82:lose-disk:cp-1 older-state",
 		"found:3 emulate upgrade older-spec=0",
 		"found:1 grow power-off:cp-2 shrink:cp-1 older-state",
-		"found:3 restore older-state lose-disk:cp-2 lose-disk:cp-3",
 		"found:etcd power-off:etcd-1 repair heal restore lose-state settle",
 		"found:etcd replace:etcd-3@25 replace:etcd-1=3",
 		"found:5 replace:cp-3@40 lose-disk:cp-1 replace:cp-1",

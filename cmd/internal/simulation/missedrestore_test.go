@@ -17,3 +17,11 @@ func TestOutdatedStateDoesNotReplaceARestoredMember(t *testing.T) {
 		}
 	}
 }
+
+func TestOutdatedStateIsRecoveredBeforeARestore(t *testing.T) {
+	t.Parallel()
+	broken, log := play(t, strings.Fields("found:3 restore older-state lose-disk:cp-2 lose-disk:cp-3"))
+	if broken != "" || !strings.Contains(log, "run doctor again for the steps that regain the quorum") || strings.Contains(log, "--from latest") {
+		t.Errorf("want a recovery of the state, and then a restore from the surviving member:\n%s", log)
+	}
+}
