@@ -411,8 +411,10 @@ func TestTheAuthorityOfAnExternalEtcdIsNotOurs(t *testing.T) {
 // TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes: others could not read what it writes. Status names it.
 func TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes(t *testing.T) {
 	o, _, hosts := living(t)
-	// The world routes this address to a running API server.
-	hosts.Store(cp, &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kubernetes"}, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{"10.240.0.9"}}}})
+	inv, _, _ := o.State.Inventory()
+	// The world maintains the first endpoint, and routes the second one to a running API server.
+	hosts.Store(cp, &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kubernetes"}, Endpoints: []discoveryv1.Endpoint{
+		{Addresses: []string{inv.ControlPlanes()[0].Address.String()}}, {Addresses: []string{"10.240.0.9"}}}})
 	const says = "an API server at 10.240.0.9 is serving this cluster, but its host is not in the spec; shut down that machine"
 	for _, kms := range []*spec.KMS{nil, {Name: "vault", SocketPath: "/run/kms"}} { // which is what a rotation may be for
 		o.Spec.Spec.Kubernetes.KMS = kms

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/e2e/history"
+	"clusterctl/provision/host"
 )
 
 func TestPlanNamesWhatAnEditTakesAway(t *testing.T) {
@@ -58,7 +59,8 @@ func TestPlanNamesWhatAnEditTakesAway(t *testing.T) {
 func TestPlanOmitsTheDrainOfASilentNode(t *testing.T) {
 	scenario(t, func(_ *testing.T, s *site) {
 		s.reach("cp-1 w-1 w-2")
-		s.Inflict(history.Partition, "w-1")
+		_, err := s.Console("w-1").Run(s.t.Context(), host.Cmd{Args: []string{"systemctl", "stop", "containerd.service"}})
+		must(s.t, err)
 		s.Pass(2 * time.Minute)
 		s.version = versions[1]
 		s.layOut("cp-1 w-1 w-2")
