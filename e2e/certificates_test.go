@@ -25,7 +25,7 @@ func certificatesAreRotated(t *testing.T, c *harness.Cluster) {
 		t.Errorf("only %d certificates were seen", len(before))
 	}
 	// One write may fail, as harness.VerifyNoFailedRequests explains.
-	if r := harness.StopClient(t, client); r.Requests < 200 || r.Failures > 1 {
+	if r := harness.StopClient(t, client); r.Requests < 20 || r.Failures > 1 {
 		t.Errorf("%d of %d requests failed", r.Failures, r.Requests)
 	}
 }

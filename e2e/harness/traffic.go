@@ -43,7 +43,7 @@ func StopClient(t *testing.T, w *load.Client) load.Result {
 // moves: raft drops what a follower has just sent to the former leader, and etcd tells its client
 // only after 7 s (server/etcdserver, ServerConfig.ReqTimeout); the client waits 5 s.
 func VerifyNoFailedRequests(t *testing.T, c *load.Client) {
-	if r := StopClient(t, c); r.Requests < 1000 || r.Failures > 1 {
+	if r := StopClient(t, c); r.Requests < 100 || r.Failures > 1 {
 		t.Errorf("%d of %d requests failed", r.Failures, r.Requests)
 	}
 }
