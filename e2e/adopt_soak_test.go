@@ -112,6 +112,15 @@ func TestAdoptAfterKills(t *testing.T) {
 			a.VerifyRolledBack(t)
 		})
 	}
+	// A kill between the stop of kubeadm's pod and the start of the service leaves a node without kube-proxy.
+	step("resume without kube-proxy", func(t *testing.T) {
+		a.KillIn(t, "controllers", pause)
+		a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "systemctl stop kube-proxy")
+		a.Adopt(t)
+		a.VerifyAdopted(t)
+		a.Adopt(t, "--rollback")
+		a.VerifyRolledBack(t)
+	})
 	step("resume adopt", func(t *testing.T) {
 		inEach(t, phases.Adopt())
 		a.VerifyAdopted(t)

@@ -156,10 +156,17 @@ func podNetworkGates(e *engine.Env, h inventory.Host) (out []health.Condition) {
 }
 
 // Nodes holds when every node and its components are healthy.
-func Nodes(e *engine.Env) []health.Condition {
+func Nodes(e *engine.Env) []health.Condition { return nodesWith(e, proxyGates) }
+
+// NodesWithoutProxy is Nodes for a phase after which kube-proxy may still have to be started.
+func NodesWithoutProxy(e *engine.Env) []health.Condition {
+	return nodesWith(e, func(*engine.Env, inventory.Host) []health.Condition { return nil })
+}
+
+func nodesWith(e *engine.Env, proxy func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {
 	out := PodNetwork(e)
 	for _, h := range e.Cluster.Nodes() {
-		out = slices.Concat(out, proxyGates(e, h), nodeReadyGates(e, h), InitialisedGates(e, h))
+		out = slices.Concat(out, proxy(e, h), nodeReadyGates(e, h), InitialisedGates(e, h))
 	}
 	return out
 }
