@@ -45,9 +45,11 @@ func (p *Player) actLively(action string) {
 		p.during = &Interruption{After: 1, Do: func() { changed = true }}
 	}
 	healthy := !p.unsettled && len(p.faults) == 0 && !interrupted && p.commands(arg)[name] != nil
-	if p.act(action); healthy && p.last.Code != 0 && action != "remove:"+volumeHost {
+	losesData := action == "remove:"+volumeHost || name == "replace" && slices.Equal(*p.spec.members(), []string{arg})
+	if p.act(action); healthy && p.last.Code != 0 && !losesData {
 		p.broken("each command succeeds on a healthy cluster", fmt.Sprintf("%s, exit code %d", action, p.last.Code))
 	}
+	p.checkOutdatedState(action, interrupted)
 	unchanged := judged && !changed && p.last.Code != 0 && slices.Contains(keepSpec, name)
 	p.unsettled = p.unsettled || !unchanged && (interrupted || p.last.Code != 0 || !slices.Contains(keepSettled, name))
 	if !judged || p.last.Code == 0 {
@@ -69,4 +71,15 @@ func (p *Player) actLively(action string) {
 	case p.last.Code != refused && action != "remove:"+volumeHost && !strings.Contains(verdict, bad):
 		p.broken("a command that fails under a tolerated fault names the host", detail)
 	}
+}
+
+// checkOutdatedState requires that a rotation or a revocation fails if the operator has just returned to a state from before
+// a completed one.
+func (p *Player) checkOutdatedState(action string, interrupted bool) {
+	name, _, _ := strings.Cut(action, ":")
+	rotated := (name == "rotate" || name == "revoke" || action == "job:certificates") && !interrupted && p.last.Code == 0
+	if rotated && p.outdated {
+		p.broken("no rotation succeeds with an outdated state", action)
+	}
+	p.outdated, p.rotated = action == "older-state" && p.rotated && len(p.faults) == 0, p.rotated || rotated
 }

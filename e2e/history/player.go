@@ -40,6 +40,8 @@ type Player struct {
 	paused        bool
 	finalized     bool         // a spec has asked for the irreversible upgrade, after which emulate can have no effect
 	unsettled     bool         // see keepSettled
+	rotated       bool         // a rotation or a revocation has succeeded
+	outdated      bool         // see checkOutdatedState
 	announced     string       // the loss of tokens to which the operator has agreed in an unfinished recovery
 	leaked        *tls.Config  // a credential from before a revocation
 	changes       int          // by events

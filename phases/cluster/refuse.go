@@ -228,14 +228,15 @@ func (e *OlderError) ExitCode() int { return 5 }
 
 // Older returns an *OlderError when a host of the cluster has newer keys than this state: they would be lost.
 // It also returns an error if the cluster's format is newer than this clusterctl.
-func Older(c *Model, reports map[string]observe.Report) error {
+// turns is the number of key rotations in the state, without those that the run has yet to apply.
+func Older(c *Model, turns int, reports map[string]observe.Report) error {
 	if err := c.Format.Check(); err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(reports)) {
 		id := reports[name].Identity
-		if id.UID == c.Secrets.ClusterUID() && id.Turns > c.Secrets.Turns() {
-			return &OlderError{Host: name, Have: c.Secrets.Turns(), Wanted: id.Turns}
+		if id.UID == c.Secrets.ClusterUID() && id.Turns > turns {
+			return &OlderError{Host: name, Have: turns, Wanted: id.Turns}
 		}
 	}
 	return nil

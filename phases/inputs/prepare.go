@@ -64,6 +64,7 @@ type Prepared struct {
 	Cluster  *cluster.Model // provisional, until the run replaces it with the result of Resolve
 	Fresh    bool           // there was no state: this run founds the cluster
 	Issued   []pki.Change   // certificates that were issued, with their reasons
+	Turns    int            // key rotations before Sources.Turn; see cluster.Older
 	outdated *pki.Secrets   // the stored keys, if a recovery replaces them
 	identity state.Identity
 }
@@ -110,6 +111,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if src.PresentCertificates {
 		table = secrets.Present(table)
 	}
+	turns := secrets.Turns()
 	if src.Turn != nil {
 		secrets.Prune(table) // of hosts that are gone, which would keep an old authority
 		if err := src.Turn(secrets, src); err != nil {
@@ -204,7 +206,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
 		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned, Leaked: id.Leaked, Applied: id.Bundles},
 	}, cluster.Snapshot{Bundles: src.Bundles}, src.Request)
-	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id, outdated: outdated}, err
+	return Prepared{Cluster: c, Fresh: !found, Issued: issued, Turns: turns, identity: id, outdated: outdated}, err
 }
 
 // Found stores the keys of a new cluster, before anything is made for it. Of runs that found the same

@@ -317,7 +317,7 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 // restoreObstacles returns a note if a host has newer keys than the state, because a restore is then refused.
 func (o *Operation) restoreObstacles(ctx context.Context, e *engine.Env, h host.Host) []string {
 	_, report, err := observe.Host(ctx, h, nil, true)
-	if err != nil || !errors.As(cluster.Older(e.Cluster, map[string]observe.Report{h.Name(): report}), new(*cluster.OlderError)) {
+	if err != nil || !errors.As(cluster.Older(e.Cluster, e.Cluster.Secrets.Turns(), map[string]observe.Report{h.Name(): report}), new(*cluster.OlderError)) {
 		return nil
 	}
 	return []string{fmt.Sprintf("a restore with this state is refused, because %s has newer keys; %s", h.Name(),

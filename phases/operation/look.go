@@ -243,7 +243,7 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 	for _, h := range c.Where(c.Known().Hosts, func(s cluster.HostStatus) bool { return s.Reach == cluster.Standby }) {
 		v.standby[h.Name] = true
 	}
-	if err := cluster.Older(c, seen.Reports); err != nil {
+	if err := cluster.Older(c, v.Prepared.Turns, seen.Reports); err != nil {
 		return err
 	}
 	if err := seen.APIError; err != nil {

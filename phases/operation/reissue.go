@@ -74,7 +74,7 @@ func (o *Operation) planReissue(ctx context.Context, v *View, e *engine.Env) (er
 		return err
 	}
 	c := e.Cluster
-	if err := cmp.Or(cluster.Older(c, v.observed.Reports), o.admit(c, pending.RotateCertificates)); err != nil {
+	if err := cmp.Or(cluster.Older(c, v.Prepared.Turns, v.observed.Reports), o.admit(c, pending.RotateCertificates)); err != nil {
 		return err
 	}
 	v.left = nil

@@ -183,6 +183,7 @@ func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *scree
 			return err
 		}
 	}
+	v.Prepared.Turns = e.Cluster.Secrets.Turns() // Later surveys of this run find its keys on the hosts.
 	if err := engine.Remember(ctx, e, e.Cluster.Facts, r.Parallel); err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ func (s *Status) warnOutdatedState(c *cluster.Model) {
 			reports[h.Name] = r
 		}
 	}
-	if older, ok := errors.AsType[*cluster.OlderError](cluster.Older(c, reports)); ok {
+	if older, ok := errors.AsType[*cluster.OlderError](cluster.Older(c, c.Secrets.Turns(), reports)); ok {
 		message, advice, _ := strings.Cut(older.Error(), "; ")
 		s.Warnings = append(s.Warnings, finding.Finding{Check: finding.StaleState, Severity: finding.SeverityWarning, Message: message,
 			Remedy: remedy.Text(strings.Replace(advice, "SPEC", c.Spec.Path, 1))})

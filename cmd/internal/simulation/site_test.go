@@ -22,6 +22,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+
 	"clusterctl/cmd/internal/cli"
 	"clusterctl/e2e/history"
 	"clusterctl/e2e/sim"
@@ -52,6 +54,8 @@ func must(t *testing.T, err error) {
 // simulate runs a test under a fake clock, and ends the process: the CLI leaves goroutines behind, as it may.
 func simulate(t *testing.T, machines []string, test func(*testing.T, *site)) {
 	runtime.GOMAXPROCS(1) // Goroutine order varies less.
+	// client-go limits the rate of its error log. The limiter starts at the real time, and would sleep until the fake clock reaches it.
+	utilruntime.ErrorHandlers = nil
 	dir := t.TempDir()
 	t.Setenv("HOME", dir)
 	t.Setenv("CLUSTERCTL_CACHE", dir)
