@@ -29,7 +29,7 @@ func TestEtcdClusterIDIsEtcds(t *testing.T) {
 			t.Errorf("EtcdClusterID(%s, %v) = %s, want %s", tt.token, tt.members, got, tt.want)
 		}
 	}
-	if got := EtcdMemberID("t7", "https://192.0.2.4:2380"); got != "b7891a1fcadd1e5a" {
+	if got := hexID(memberID("t7", "https://192.0.2.4:2380")); got != "b7891a1fcadd1e5a" {
 		t.Errorf("member id %s", got)
 	}
 }

@@ -100,12 +100,6 @@ func EtcdClusterID(token string, members []Member) string {
 	return hexID(firstEight(b))
 }
 
-// EtcdMemberID is the id of a founding member with these peer URLs, in hex as etcd prints it. A
-// member that is added later has an id that also depends on the time.
-func EtcdMemberID(token string, peerURLs ...string) string {
-	return hexID(memberID(token, peerURLs...))
-}
-
 // memberID: computeMemberID of the same package: the first 8 bytes of the SHA-1 over the sorted
 // peer URLs, joined without a separator, and the token.
 func memberID(token string, peerURLs ...string) uint64 {
