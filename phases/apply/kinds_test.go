@@ -132,7 +132,8 @@ func TestResourceKindsAreComplete(t *testing.T) {
 			if len(steps) != 1 || steps[0].Describe() != sample.text {
 				t.Fatalf("the plan is %+v, want %q", steps, sample.text)
 			}
-			if again := plan.Diff(want, plan.After(have, steps[0])); len(again) > 0 {
+			plan.Model(have, steps[0])
+			if again := plan.Diff(want, have); len(again) > 0 {
 				t.Errorf("the plan after the step is %+v", again)
 			}
 			verifyExecutor(t, steps[0])

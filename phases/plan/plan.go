@@ -1,5 +1,5 @@
 // Package plan compares what must be there with what was seen. It is pure: the same input gives
-// the same steps, and After is the model of what a step leaves behind.
+// the same steps, and Model gives what a step leaves behind.
 package plan
 
 import (
@@ -202,16 +202,6 @@ func difference(r resource.Resource, fact resource.Fact) string {
 		return strings.Join(parts[:last], ", ") + " and " + parts[last] + " differ"
 	}
 	return strings.Join(parts, "") + " differs"
-}
-
-// After is the model of what a successful step leaves behind.
-func After(have resource.Facts, s Step) resource.Facts {
-	next := maps.Clone(have)
-	if next == nil {
-		next = resource.Facts{}
-	}
-	Model(next, s)
-	return next
 }
 
 // Model changes have into what a successful step leaves behind.

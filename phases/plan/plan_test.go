@@ -13,6 +13,16 @@ import (
 	"clusterctl/provision/inventory"
 )
 
+// After returns the facts after a successful step.
+func After(have resource.Facts, s Step) resource.Facts {
+	next := maps.Clone(have)
+	if next == nil {
+		next = resource.Facts{}
+	}
+	Model(next, s)
+	return next
+}
+
 func TestDiffOfAUnit(t *testing.T) {
 	unit := resource.Unit{Host: "a", Name: "x.service", Inputs: []string{"in"}}
 	good := unit.Digest()
