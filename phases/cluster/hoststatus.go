@@ -20,6 +20,7 @@ type HostStatus struct {
 	Pinning  string                // how the running kubelet pins pods to CPUs and memory
 
 	Superseded     bool // the host was removed or leaves, and has the data of an etcd cluster that a restore has replaced
+	Witnessed      bool // the host is Unreachable, but another host can connect to it
 	OnTrial        bool // see Model.OnTrial
 	NodeReady      bool // the API reports the node as Ready
 	Unschedulable  bool // the node is unreachable, not Ready, or cordoned by a user

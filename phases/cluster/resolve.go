@@ -52,7 +52,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 		if snapshot.Absent[h.Name] {
 			c.Hosts[h.Name] = HostStatus{Reach: Absent}
 		} else if snapshot.Errors[h.Name] != nil || snapshot.Away[h.Name] != nil {
-			c.Hosts[h.Name] = HostStatus{Reach: Unreachable}
+			c.Hosts[h.Name] = HostStatus{Reach: Unreachable, Witnessed: snapshot.SeenBy[h.Name] != ""}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(snapshot.Reports)) {

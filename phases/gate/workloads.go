@@ -228,11 +228,11 @@ func available(ctx context.Context, e *engine.Env, read reader, namespace, name 
 	if err != nil {
 		return err
 	}
-	ready := map[string]bool{}
-	for _, n := range nodes.Items {
-		ready[n.Name] = kube.NodeReady(&n) == nil
+	ready, without := map[string]bool{}, func(node string) bool { return e.Cluster.Hosts[node].Down() || e.Skipped(node) }
+	for _, n := range nodes.Items { // A node stays Ready for a while after its host has failed.
+		ready[n.Name] = kube.NodeReady(&n) == nil && (!without(n.Name) || e.Cluster.Hosts[n.Name].Witnessed)
 	}
-	return w.rolledOut(pods.Items, ready, func(node string) bool { return e.Cluster.Hosts[node].Down() || e.Skipped(node) })
+	return w.rolledOut(pods.Items, ready, without)
 }
 
 // hopeless tells of a pod whose container will never start as it is: nothing pulls its image.
@@ -262,15 +262,17 @@ func lacksImage(p corev1.Pod) error {
 // with a pod less, which of one is none. A pod on a host that this run goes without is not waited for; one must be ready
 // in any case. The error tells what keeps the first pod that is not.
 func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, without func(node string) bool) error {
-	good, lost, trouble := int32(0), int32(0), ""
+	good, lost, trouble, serves := int32(0), int32(0), "", false
 	for _, p := range pods {
-		switch why := podTrouble(p); {
+		why := podTrouble(p)
+		works := why == "" && readyNodes[p.Spec.NodeName] && p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil
+		switch serves = serves || works; {
 		case without(p.Spec.NodeName): // also one that is being deleted there for good
 			lost++
 		case p.DeletionTimestamp != nil:
 		case why != "" && trouble == "":
 			trouble = fmt.Sprintf("; %s: %s", podTitle(p), why)
-		case why == "" && readyNodes[p.Spec.NodeName] && p.Status.Phase == corev1.PodRunning:
+		case works:
 			good++
 		case why == "" && trouble == "" && !readyNodes[p.Spec.NodeName]:
 			trouble = fmt.Sprintf("; %s: its node is not ready", podTitle(p))
@@ -286,7 +288,7 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 		return health.Remaining(steps, fmt.Errorf("%d of %d pods are updated%s", w.newest, w.want, trouble))
 	case w.former > lost:
 		return health.Remaining(steps, fmt.Errorf("old pods still running: %d%s", w.former, trouble))
-	case good < max(1, w.want-lost):
+	case good < w.want-lost || !serves:
 		return health.Remaining(steps, fmt.Errorf("%d of %d pods ready%s", good, w.want, trouble))
 	}
 	return nil

@@ -41,7 +41,7 @@ func TestClusterDNSIsThereWhenItsPodsAre(t *testing.T) {
 		"no other than that":        {1, []corev1.Pod{good("dead")}, false},
 	} {
 		w := workload{seen: true, want: c.want, newest: c.want}
-		nodes := map[string]bool{"a": true, "b": true, "dead": true}
+		nodes := map[string]bool{"a": true, "b": true}
 		err := w.rolledOut(c.pods, nodes, func(node string) bool { return node == "dead" })
 		if (err == nil) != c.good {
 			t.Errorf("%s: %v", name, err)
@@ -67,6 +67,10 @@ func TestPodsCountOnHostsThatStayAsTheyAre(t *testing.T) {
 	)}}}
 	if err := available(t.Context(), e, deployment, meta.Namespace, meta.Name); err == nil {
 		t.Error("a pod counts whose host cannot be reached")
+	}
+	e.Cluster.Hosts["worker-1"] = cluster.HostStatus{Scope: cluster.Excluded, Reach: cluster.Unreachable, Witnessed: true}
+	if err := available(t.Context(), e, deployment, meta.Namespace, meta.Name); err != nil {
+		t.Errorf("a ready pod on a host that runs without SSH: %v", err)
 	}
 	e.Cluster.Hosts["worker-1"] = cluster.HostStatus{Scope: cluster.Untouched}
 	if err := available(t.Context(), e, deployment, meta.Namespace, meta.Name); err != nil {
