@@ -3,6 +3,7 @@ package history
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,6 +66,8 @@ func (p *Player) follow(steps []step) {
 			p.up()
 		} else if strings.HasPrefix(s.Action, "shut down that machine") {
 			p.shutDownRemovedServers()
+		} else if _, current, found := strings.Cut(s.Action, "list the cluster's current members: "); found {
+			p.edit(func(s *settings) { *s.members() = strings.Split(current, ", ") })
 		} else if s.EditsSpec {
 			p.giveUp(slices.DeleteFunc(slices.Clone(p.layout.voters), func(name string) bool { return !strings.Contains(s.Action, name) }))
 		}
@@ -73,6 +76,9 @@ func (p *Player) follow(steps []step) {
 		}
 		if strings.Contains(s.Command, " restore ") {
 			p.excuseUnreachable()
+		}
+		if command, found := strings.CutSuffix(s.Command, " FILE"); found { // The backups were lost with the state, so the operator finds a copy.
+			s.Command = command + " " + strings.Replace(p.backup.path, filepath.Join(p.Dir, ".clusterctl"), p.Dir+".lost", 1)
 		}
 		succeeded = p.consenting(strings.TrimPrefix(s.Command, "clusterctl "), "--yes").Code == 0
 	}

@@ -97,14 +97,14 @@ func (c *Model) unfounded() (out []finding.Finding) {
 // lostEtcd is for a cluster that has run.
 func (c *Model) lostEtcd() finding.Finding {
 	members := c.Inventory.Members()
-	what := "etcd data is missing on every etcd host"
+	what := "etcd data is missing on every etcd host in the spec"
 	if members[0].Role == inventory.ControlPlane {
-		what = "etcd data is missing on every control-plane host"
+		what = "etcd data is missing on every control-plane host in the spec"
 	}
 	restore := remedy.Run(remedy.Restore, "restore a backup", c.RestoreArgs())
 	if len(c.Etcd.Unchecked) > 0 {
 		removed := strings.Join(c.Etcd.Unchecked, ", ")
-		what += fmt.Sprintf(" in the spec; the data might still be on %s (unreachable, and no longer in the spec)", removed)
+		what += fmt.Sprintf("; the data might still be on %s (unreachable, and no longer in the spec)", removed)
 		restore.TryFirst, restore.Action = remedy.Textf("make %s reachable and retry", removed), "if that is impossible, restore a backup"
 		return finding.RefusalWith(members[0].Name, what, restore)
 	}

@@ -85,6 +85,10 @@ func (c *Model) CleanSuperseded(names []string) *remedy.Repair {
 	if r.Kind = remedy.EndSecondCluster; len(listed) > 0 {
 		r.SpecEdit = remedy.Textf("remove %s from the spec", strings.Join(listed, ", "))
 	}
+	if len(listed) > 0 && !slices.ContainsFunc(c.Inventory.Members(), func(h inventory.Host) bool { return !slices.Contains(listed, h.Name) }) {
+		current := slices.DeleteFunc(inventory.Inventory{Hosts: c.Before.Members()}.Names(), func(name string) bool { return slices.Contains(names, name) })
+		r.SpecEdit += remedy.Textf(", and list the cluster's current members: %s", strings.Join(current, ", "))
+	}
 	return r
 }
 

@@ -9,6 +9,7 @@ import (
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/pki"
+	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
@@ -47,6 +48,7 @@ func TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData(t *testing.T) {
 func TestEtcdWithoutDataIsDownOnlyIfAnAPIServerRuns(t *testing.T) {
 	inv := inventory.Inventory{Hosts: []inventory.Host{{Name: "cp", Role: inventory.ControlPlane}}}
 	clients := &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}, Inventory: inv}}}
+	clients.Hosts = host.NewPool(inventory.Inventory{}, nil) // No API server answers.
 	for _, runs := range []bool{false, true} {
 		s := survey{Clients: clients, snapshot: cluster.Snapshot{Facts: resource.Facts{
 			resource.Aside{Host: "cp"}.Key():                                resource.Gone(),

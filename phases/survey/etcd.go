@@ -23,7 +23,7 @@ func (s *survey) observeEtcd(ctx context.Context, early <-chan etcdapi.Members) 
 	}
 	if !runs && !s.mayHaveData() {
 		// A restore still queries the API, which shows whether the cluster has members that the state does not know.
-		out.EtcdDown = c.Restore == nil && s.wasServing()
+		out.EtcdDown = c.Restore == nil && s.wasServing() && !s.AnyServing(ctx)
 		return nil
 	}
 	list, err := etcdapi.Members(nil), errors.New("no etcd member is running")

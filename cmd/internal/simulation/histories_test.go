@@ -186,6 +186,10 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 job:certificates older-state job:certificates=5 rotate:encryption-key=5 rotate:etcd=5 revoke:kubeconfig=5",
 		"found:etcd revoke:kubeconfig lose-disk:etcd-2 older-state",
 		"found:3 shrink:cp-3 replace:cp-3=3",
+		"found:1 grow shrink:cp-1@6:lose-disk:cp-1 lose-state=5",
+		"found:compact lose-majority:cp-2 repair grow shrink:cp-3",
+		"found:1 lose-disk:cp-1 lose-state",
+		"found:etcd replace:cp-1@14:partition:cp-3 delete:cp-2 reboot:w-1 settle lose-login:w-2 job:backup restore=4",
 		"found:1 grow lose-majority:cp-2 job:repair lose-state repair upgrade upgrade:cp-1@6:power-off:cp-2", // seed 70070
 		"found:3 remove:w-2 job:certificates@14:power-off:cp-2 repair@13:second-operator job:repair older-state job:repair remove:w-1@16", // seed 70107
 		"found:1 grow job:backup partition:w-1 remove:w-1@5 revoke:state lose-state job:certificates@110:power-off:w-2",                   // seed 70157
