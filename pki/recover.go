@@ -2,6 +2,7 @@ package pki
 
 import (
 	"bytes"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -156,8 +157,11 @@ func (s *Secrets) RecoverLeaves(from []SalvagedLeaf) {
 	for _, l := range from {
 		own, issued := s.Leaf(l.Host, l.Name)
 		leaf, ok := l.read()
-		if issued && ok && slices.ContainsFunc(Authorities(), func(ca Authority) bool { return s.AwaitsTrust(ca, own) && s.Signer(ca).signed(leaf.cert) }) {
-			s.leaves[leafKey{l.Host, l.Name}] = leaf
+		chain, _ := x509.ParseCertificates(slices.Concat(blocksOf(leaf.CertPEM)...)) // During a rotation, the Lost CA has cross-signed the issuer.
+		for _, ca := range Authorities() {
+			if issued && ok && s.AwaitsTrust(ca, own) && slices.ContainsFunc(chain, s.Signer(ca).signed) {
+				s.leaves[leafKey{l.Host, l.Name}] = leaf
+			}
 		}
 	}
 }
