@@ -24,6 +24,7 @@ var (
 	wantedVersion = regexp.MustCompile(`set spec.kubernetes.version to (v\d+\.\d+\.\d+)`)
 	removedWorker = regexp.MustCompile(`--allow-remove w-\d`)
 	outdatedSpec  = regexp.MustCompile(`list the cluster's current control-plane hosts|error \[stale-state\] on (cp|etcd)-(?s:.*)its recovery is not finished`)
+	replacement   = regexp.MustCompile(`-> replace the host:\s+clusterctl (replace .*)`)
 	lastCommand   = regexp.MustCompile(`clusterctl [a-z][^"\\;]*`)
 )
 
@@ -64,6 +65,9 @@ func (p *Player) follow(steps []step) {
 		} else if strings.Contains(s.Action, "add the host to the spec") { // A removed host has returned, and no state knows its address.
 			p.edit(func(s *settings) { *s.members(), s.workers = slices.Clone(p.layout.voters), Workers })
 			p.up()
+			for _, named := range replacement.FindAllStringSubmatch(p.last.Stderr, -1) { // Only this run can see that the host missed a restore.
+				p.cli(named[1], "--yes")
+			}
 		} else if strings.HasPrefix(s.Action, "shut down that machine") {
 			p.shutDownRemovedServers()
 		} else if _, current, found := strings.Cut(s.Action, "list the cluster's current members: "); found {

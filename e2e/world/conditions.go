@@ -3,6 +3,7 @@ package world
 import (
 	"cmp"
 	"io/fs"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -68,4 +69,20 @@ func (w *World) Write(name, path, text string, mode fs.FileMode) {
 	m := w.byName[name]
 	old := cmp.Or(m.files[path], &file{mode: 0o644})
 	m.put(path, file{mode: cmp.Or(mode, old.mode), owner: old.owner, text: text})
+}
+
+// RevertEtcdData reboots a machine with the etcd data that its only restore has renamed, like a return to a disk snapshot.
+func (w *World) RevertEtcdData(name string) {
+	defer w.enter()()
+	m := w.byName[name]
+	m.halt()
+	for path := range m.files {
+		if dir, found := strings.CutSuffix(path, databaseAt); found && strings.HasPrefix(dir, memberDir+".") {
+			m.removeTree(memberDir)
+			m.rename(dir, memberDir)
+			break
+		}
+	}
+	m.boot()
+	w.settle()
 }

@@ -19,6 +19,7 @@ type HostStatus struct {
 	Hostname string                // as the kernel reports it
 	Pinning  string                // how the running kubelet pins pods to CPUs and memory
 
+	OtherEtcd      bool // see Model.HasOtherEtcd
 	Superseded     bool // the host was removed or leaves, and has the data of an etcd cluster that a restore has replaced
 	Witnessed      bool // the host is Unreachable, but another host can connect to it
 	OnTrial        bool // see Model.OnTrial

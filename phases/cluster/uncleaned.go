@@ -68,7 +68,7 @@ func (c *Model) markSuperseded(snapshot Snapshot) {
 		if c.HasOtherEtcd(name, r.Evidence) {
 			_, removed := c.UncleanedMembers().Get(name)
 			_, stays := c.Inventory.Get(name)
-			c.update(name, func(s *HostStatus) { s.Superseded = removed || !stays && confirmed })
+			c.update(name, func(s *HostStatus) { s.OtherEtcd, s.Superseded = true, removed || !stays && confirmed })
 		}
 	}
 }

@@ -62,9 +62,9 @@ func (in Input) hasRecordedEtcd() bool {
 	return slices.ContainsFunc(in.Inventory.Members(), func(h inventory.Host) bool { return in.Reports[h.Name].EtcdClusterID == in.EtcdClusterID })
 }
 
-// otherEtcdData is for one member with the wrong data, such as a machine that returned to a snapshot from before a restore.
+// otherEtcdData is for members with the wrong data, such as machines that missed a restore. One replacement repairs them all.
 func otherEtcdData(m machine) []Finding {
-	if m.in.Replaced == m.host.Name {
+	if id := m.in.Reports[m.in.Replaced].EtcdClusterID; id != "" && id != m.in.EtcdClusterID {
 		return nil
 	}
 	return repairable(remedy.ReplaceHost("replace the host", m.in.Spec.Path, m.host.Name),

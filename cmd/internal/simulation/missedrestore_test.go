@@ -25,3 +25,19 @@ func TestOutdatedStateIsRecoveredBeforeARestore(t *testing.T) {
 		t.Errorf("want a recovery of the state, and then a restore from the surviving member:\n%s", log)
 	}
 }
+
+func TestReplaceRepairsTwoMembersWithDataFromBeforeARestore(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		const members = "cp-1 cp-2 cp-3 cp-4 cp-5"
+		s.reach(members)
+		s.exits(0, "etcd backup")
+		s.exits(0, "etcd restore --from latest --yes")
+		s.RevertEtcdData("cp-4")
+		s.RevertEtcdData("cp-5")
+		s.exits(1, "doctor", "clusterctl replace cluster.yaml cp-4")
+		s.exits(3, "replace SPEC cp-1 --force --yes", `the "identity" check failed on cp-4, cp-5`)
+		s.exits(0, "replace SPEC cp-4 --yes", "it has the data of another etcd cluster")
+		s.requireMembers(members)
+		s.exits(0, "doctor")
+	})
+}
