@@ -25,20 +25,11 @@ const (
 // Resources gives kubeconfig, certificates and the unit.
 func (c ControllerManager) Resources(n components.Node) ([]resource.Resource, error) {
 	host := n.Host.Name
-	login, err := n.Login(pki.ControllerManager, components.LocalAPI(), controllerManagerConf)
+	reads, err := controllerCredentials(n, pki.ControllerManager, pki.ControllerManagerServing, controllerManagerConf)
 	if err != nil {
 		return nil, err
 	}
-	serving, err := n.LeafFile(pki.ControllerManagerServing)
-	if err != nil {
-		return nil, err
-	}
-	reads := append(login,
-		serving,
-		components.Public(host, components.ClusterCAPath, n.Secrets.Trusted(pki.ClusterCA)),
-		n.FrontProxyCA(),
-		components.Secret(host, components.ServiceKeyPath, n.Secrets.ServiceAccount().KeyPEM.Reveal()),
-	)
+	reads = append(reads, components.Secret(host, components.ServiceKeyPath, n.Secrets.ServiceAccount().KeyPEM.Reveal()))
 	if path := rootPath(n); path != components.ClusterCAPath {
 		reads = append(reads, components.Public(host, path, n.Secrets.Chains(pki.ClusterCA)))
 	}
@@ -50,6 +41,16 @@ func (c ControllerManager) Resources(n components.Node) ([]resource.Resource, er
 	}
 	unit, err := service(n, c.Name(), "exec", ControllerManagerArgs(n), []string{"kube-apiserver.service"}, reads)
 	return append(reads, unit...), err
+}
+
+// controllerCredentials returns the kubeconfig, the certificates and the CAs of a controller manager or scheduler.
+func controllerCredentials(n components.Node, client, server, kubeconfig string) ([]resource.Resource, error) {
+	login, err := n.Login(client, components.LocalAPI(), kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	serving, err := n.LeafFile(server)
+	return append(login, serving, components.Public(n.Host.Name, components.ClusterCAPath, n.Secrets.Trusted(pki.ClusterCA)), n.FrontProxyCA()), err
 }
 
 // rootPath is the file of the authorities that pods are given: one of its own where there are others above them.
@@ -122,20 +123,10 @@ func (Scheduler) Name() string { return "kube-scheduler" }
 
 // Resources gives kubeconfig, certificate and the unit.
 func (c Scheduler) Resources(n components.Node) ([]resource.Resource, error) {
-	host := n.Host.Name
-	login, err := n.Login(pki.Scheduler, components.LocalAPI(), schedulerConf)
+	reads, err := controllerCredentials(n, pki.Scheduler, pki.SchedulerServing, schedulerConf)
 	if err != nil {
 		return nil, err
 	}
-	serving, err := n.LeafFile(pki.SchedulerServing)
-	if err != nil {
-		return nil, err
-	}
-	reads := append(login,
-		serving,
-		components.Public(host, components.ClusterCAPath, n.Secrets.Trusted(pki.ClusterCA)),
-		n.FrontProxyCA(),
-	)
 	config, err := schedulerFiles(n)
 	if err != nil {
 		return nil, err

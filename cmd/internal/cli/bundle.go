@@ -168,15 +168,20 @@ func (o *bundleOptions) build(ctx context.Context) error {
 	return view.Table(o.streams.Out, []string{"ARTIFACT", "VERSION", "SIZE", "COMPRESSED", "SHA256"}, rows)
 }
 
-func (o *bundleOptions) verify(ctx context.Context) error {
+// open opens the local bundle that the flags select.
+func (o *bundleOptions) open() (*bundle.Bundle, error) {
 	if err := o.checkTarget(); err != nil {
-		return err
+		return nil, err
 	}
 	dir, err := bundleDir(o.dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	b, err := bundle.Open(dir, o.kubernetes, "linux", o.arch)
+	return bundle.Open(dir, o.kubernetes, "linux", o.arch)
+}
+
+func (o *bundleOptions) verify(ctx context.Context) error {
+	b, err := o.open()
 	if err != nil {
 		return err
 	}
@@ -349,17 +354,10 @@ func (o *bundleOptions) diffCommand() *cobra.Command {
 }
 
 func (o *bundleOptions) diff(from, to string) error {
-	dir, err := bundleDir(o.dir)
-	if err != nil {
-		return err
-	}
 	var bundles []*bundle.Bundle
 	for _, version := range []string{from, to} {
 		o.kubernetes = version
-		if err := o.checkTarget(); err != nil {
-			return err
-		}
-		b, err := bundle.Open(dir, version, "linux", o.arch)
+		b, err := o.open()
 		if err != nil {
 			return err
 		}

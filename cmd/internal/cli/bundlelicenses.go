@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/components/bundle"
 	"clusterctl/components/bundle/notices"
 	"clusterctl/provision/remedy"
 )
@@ -24,14 +23,7 @@ func (o *bundleOptions) licensesCommand() *cobra.Command {
 }
 
 func (o *bundleOptions) licenses() error {
-	if err := o.checkTarget(); err != nil {
-		return err
-	}
-	dir, err := bundleDir(o.dir)
-	if err != nil {
-		return err
-	}
-	b, err := bundle.Open(dir, o.kubernetes, "linux", o.arch)
+	b, err := o.open()
 	if err != nil {
 		return err
 	}

@@ -141,14 +141,7 @@ func (o *bundleOptions) push(ctx context.Context, to, keyPath string) error {
 
 // outgoing opens the bundle, which must be whole, and the key that signs it where there is one.
 func (o *bundleOptions) outgoing(keyPath string) (*bundle.Bundle, crypto.Signer, error) {
-	if err := o.checkTarget(); err != nil {
-		return nil, nil, err
-	}
-	dir, err := bundleDir(o.dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	b, err := bundle.Open(dir, o.kubernetes, "linux", o.arch)
+	b, err := o.open()
 	if err != nil {
 		return nil, nil, err
 	}

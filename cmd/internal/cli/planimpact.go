@@ -16,8 +16,8 @@ func shownImpact(i *operation.Impact) *view.Impact {
 	return &view.Impact{
 		NewCluster: i.NewCluster, Version: i.Version, PreviousVersions: i.PreviousVersions,
 		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
-		Drains: i.Drains, Evictions: shownEvictions(i.Evictions), Restarts: shownInterruptions(i.Restarts), Stops: shownInterruptions(i.Stops),
-		APIDowntime: i.APIDowntime, Grants: shownGrants(i.Grants), DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
+		Drains: i.Drains, Evictions: converted(i.Evictions, shownEviction), Restarts: converted(i.Restarts, shownInterruption), Stops: converted(i.Stops, shownInterruption),
+		APIDowntime: i.APIDowntime, Grants: converted(i.Grants, shownGrant), DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
 		Withdrawals:     shownWithdrawals(i.Withdrawals),
 		AddedRecipients: i.Recipients.Added, RemovedRecipients: i.Recipients.Removed, DecryptsState: i.Recipients.Decrypts,
 	}
@@ -48,29 +48,18 @@ func plannedHosts(hosts []inventory.Host) []view.PlannedHost {
 	return out
 }
 
-func shownEvictions(all []operation.Eviction) []view.Eviction {
-	out := make([]view.Eviction, len(all))
-	for i, e := range all {
-		out[i] = view.Eviction(e)
+// converted returns a slice that is never nil, so that JSON shows an empty list.
+func converted[From, To any](all []From, convert func(From) To) []To {
+	out := make([]To, len(all))
+	for i, item := range all {
+		out[i] = convert(item)
 	}
 	return out
 }
 
-func shownGrants(all []resource.Grant) []view.Grant {
-	out := make([]view.Grant, len(all))
-	for i, g := range all {
-		out[i] = view.Grant(g)
-	}
-	return out
-}
-
-func shownInterruptions(all []operation.Interruption) []view.Interruption {
-	out := make([]view.Interruption, len(all))
-	for i, in := range all {
-		out[i] = view.Interruption(in)
-	}
-	return out
-}
+func shownEviction(e operation.Eviction) view.Eviction             { return view.Eviction(e) }
+func shownGrant(g resource.Grant) view.Grant                       { return view.Grant(g) }
+func shownInterruption(i operation.Interruption) view.Interruption { return view.Interruption(i) }
 
 func shownDifferences(changes []resource.Change) []view.Difference {
 	var out []view.Difference
@@ -81,9 +70,7 @@ func shownDifferences(changes []resource.Change) []view.Difference {
 }
 
 func shownWithdrawals(all []withdrawal.Withdrawal) []view.Withdrawal {
-	out := make([]view.Withdrawal, len(all))
-	for i, w := range all {
-		out[i] = view.Withdrawal{What: w.What, Users: append([]string{}, w.Users...), Unseen: w.Unseen, Remedy: string(w.Remedy)}
-	}
-	return out
+	return converted(all, func(w withdrawal.Withdrawal) view.Withdrawal {
+		return view.Withdrawal{What: w.What, Users: append([]string{}, w.Users...), Unseen: w.Unseen, Remedy: string(w.Remedy)}
+	})
 }
