@@ -3,15 +3,18 @@ package operation
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
 	"clusterctl/components"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // APIServers are where people find the API: the spec's endpoint, else each control plane.
@@ -46,8 +49,9 @@ func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Model) []p
 	if len(planes) == 1 && !private {
 		return servers
 	}
-	for _, h := range planes {
-		if check.Handshake(ctx, o.Dial, components.HostPort(h.SSH.Address, components.APIServerPort), c.Secrets.Trusted(pki.ClusterCA), probeTimeout) != nil {
+	for i, h := range planes {
+		address, ca := components.HostPort(h.SSH.Address, components.APIServerPort), c.Secrets.Trusted(pki.ClusterCA)
+		if check.Handshake(ctx, o.Dial, address, ca, probeTimeout) != nil || i < len(planes)-1 && !o.isReady(ctx, address, ca) {
 			continue
 		}
 		if url := components.URL("https", h.SSH.Address, components.APIServerPort); url != servers[0].URL {
@@ -60,4 +64,12 @@ func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Model) []p
 			remedy.Textf("from outside the cluster's private network, use this command instead, which tunnels through SSH: clusterctl kubectl %s -- get nodes", c.Spec.Path)))
 	}
 	return servers
+}
+
+// isReady reports whether the API server at an address can use etcd.
+func (o *Operation) isReady(ctx context.Context, address string, ca []byte) bool {
+	ctx, cancel := timescale.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	dial := func(ctx context.Context, network, _ string) (net.Conn, error) { return o.Dial(ctx, network, address) }
+	return kube.ReadyAt(ctx, dial, ca, components.APIServerPort, "/readyz") == nil
 }
