@@ -41,7 +41,9 @@ func (p *Player) actLively(action string) {
 	bad, interrupted, changed := p.toleratedFault(), p.during != nil, false
 	judged := bad != "" && !interrupted && p.commands(arg)[name] != nil
 	if judged {
-		p.Pass(noticeTime)
+		if name != "revoke" || !slices.Contains(Workers, bad) { // An operator isolates a compromised worker, and revokes at once.
+			p.Pass(noticeTime)
+		}
 		p.during = &Interruption{After: 1, Do: func() { changed = true }}
 	}
 	healthy := !p.unsettled && len(p.faults) == 0 && !interrupted && p.commands(arg)[name] != nil

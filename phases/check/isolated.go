@@ -25,17 +25,25 @@ import (
 
 // Isolated returns those hosts that accept a login, but have a silent node or a dead etcd member and reach no other server.
 func Isolated(ctx context.Context, e *engine.Env, hosts []inventory.Host, nodes []corev1.Node) []inventory.Host {
-	const parallel = 16
-	failing, found := map[string]bool{}, make([]inventory.Host, len(hosts))
+	failing := map[string]bool{}
 	for _, n := range nodes {
 		failing[n.Name] = kube.Silent(n)
 	}
 	for _, m := range e.Cluster.Etcd.Members {
 		failing[m.Name] = failing[m.Name] || !m.Alive
 	}
-	_ = fanout.Each(ctx, parallel, hosts, func(i int, h inventory.Host) error { // A canceled context proves no isolation.
+	return CutOff(ctx, e, slices.DeleteFunc(slices.Clone(hosts), func(h inventory.Host) bool {
 		unknown := e.Cluster.Restore != nil && h.Role == inventory.Etcd && e.Cluster.Running[h.Name]["etcd"] != "" // A restore has no member list.
-		if (failing[h.Name] || unknown) && !e.Cluster.OnStandby(h.Name) && reachesNoServer(ctx, e, h) && ctx.Err() == nil {
+		return !failing[h.Name] && !unknown
+	}))
+}
+
+// CutOff returns those hosts that accept a login, but reach no other server. They might still reach a load balancer.
+func CutOff(ctx context.Context, e *engine.Env, hosts []inventory.Host) []inventory.Host {
+	const parallel = 16
+	found := make([]inventory.Host, len(hosts))
+	_ = fanout.Each(ctx, parallel, hosts, func(i int, h inventory.Host) error { // A canceled context proves no isolation.
+		if !e.Cluster.OnStandby(h.Name) && reachesNoServer(ctx, e, h) && ctx.Err() == nil {
 			found[i] = h
 		}
 		return nil

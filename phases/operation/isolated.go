@@ -1,21 +1,25 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"slices"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"time"
 
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/timescale"
 )
+
+// nodeGracePeriod exceeds the time for which Kubernetes reports a silent node as Ready by default.
+const nodeGracePeriod = 75 * time.Second
 
 // withoutIsolatedWorkers makes the command treat workers as unreachable if their kubelets are silent and they reach no API
 // server. They could pass no health check, and the operator may have isolated them because of the leak. The caller must
@@ -23,14 +27,19 @@ import (
 func (o *Operation) withoutIsolatedWorkers(ctx context.Context) (undo func()) {
 	var isolated []inventory.Host
 	_ = o.withCluster(ctx, func(e *engine.Env) error { // The run reports any error.
-		brief, cancel := timescale.WithTimeout(ctx, strangersTimeout)
-		defer cancel()
-		nodes, err := e.Kube.CoreV1().Nodes().List(brief, metav1.ListOptions{})
-		if err != nil {
-			return err
-		}
-		isolated = check.Isolated(ctx, e, e.Cluster.Inventory.Workers(), nodes.Items)
-		return nil
+		cutOff := check.CutOff(ctx, e, e.Cluster.Inventory.Workers())
+		to, stop := o.Person.Progress()
+		defer stop()
+		return health.Wait(ctx, []health.Condition{{Name: "isolated workers are NotReady", Timeout: nodeGracePeriod, Every: time.Second, Check: func(ctx context.Context) error {
+			silent, err := kube.SilentNodes(ctx, e.Kube)
+			if err == nil {
+				isolated = slices.DeleteFunc(slices.Clone(cutOff), func(h inventory.Host) bool { return !silent[h.Name] })
+			}
+			if len(isolated) == len(cutOff) {
+				return nil
+			}
+			return cmp.Or(err, errors.New("a worker that reaches no API server is still Ready"))
+		}}}, "preflight", to)
 	})
 	return o.without(isolated)
 }

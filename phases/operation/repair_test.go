@@ -70,7 +70,7 @@ func TestUnlistedNodeIsReportedByUp(t *testing.T) {
 }
 
 func TestRevocationIsReportedUntilItHasFinished(t *testing.T) {
-	const want = "the leaked kubeconfig credential still works, because its revocation has not finished; finish the revocation: clusterctl certs revoke SPEC --leaked kubeconfig"
+	const want = "the leaked kubeconfig credential may still work, because its revocation has not finished; finish the revocation: clusterctl certs revoke SPEC --leaked kubeconfig"
 	o, _, hosts := living(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	hosts.Break(interrupt)

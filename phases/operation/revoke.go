@@ -20,7 +20,7 @@ import (
 )
 
 // Revoke replaces the materials behind a leaked credential. It completes without unreachable workers. Until it has
-// completed, the state records that the credential still works.
+// completed, the state records that the credential may still work.
 func (o *Operation) Revoke(ctx context.Context, leaked string, materials []pki.Material) (*Result, error) {
 	defer o.as(pending.Revoke)()
 	stored, err := o.keys()

@@ -149,7 +149,7 @@ func (r Records) keys() (out []Operation) {
 	for _, what := range r.Leaked {
 		resume := r.command(Revoke, "--leaked", what)
 		out = append(out, Operation{Kind: Revocation, Since: r.last(Revoke).Started, Resume: resume, advice: remedy.Textf("finish the revocation: %s", resume),
-			Message: "the leaked " + what + " credential still works, because its revocation has not finished" + effect})
+			Message: "the leaked " + what + " credential may still work, because its revocation has not finished" + effect})
 	}
 	if len(out) > 0 {
 		return out

@@ -138,9 +138,10 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 		Use:   "revoke SPEC --leaked WHAT",
 		Short: "Replace compromised CAs and keys",
 		Long: "Kubernetes does not support certificate revocation, so this command replaces the signing CA and all\n" +
-			"its certificates. Pods are restarted, and all previously issued kubeconfigs stop working. To resume\n" +
-			"after an interruption, run the same command again. The leaked credential works until the command\n" +
-			"succeeds. An unreachable worker is skipped, and needs \"up\" when it is back.",
+			"its certificates. Pods are restarted, and all previously issued kubeconfigs stop working. After an\n" +
+			"interruption, run the same command again: it finishes the interrupted rotation, and then starts a new one.\n" +
+			"The leaked credential may work until the command succeeds. An unreachable worker is skipped, and needs\n" +
+			"\"up\" when it is back.",
 		Example: "  clusterctl certs revoke cluster.yaml --leaked kubeconfig\n  clusterctl certs revoke cluster.yaml --leaked state --yes",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -11,7 +11,7 @@ var unfinishedMeanings = map[pending.Kind]string{
 	pending.PartialAdoption:    "An `adopt` or its rollback that has not reached all hosts",
 	pending.OpenAdoption:       "An adoption that can still be rolled back",
 	pending.FinalizingAdoption: "An `adopt --finalize` that was interrupted",
-	pending.Revocation:         "A `certs revoke` after which the leaked credential still works",
+	pending.Revocation:         "A `certs revoke` after which the leaked credential may still work",
 	pending.Rotation:           "A rotation of a CA or key that has not dropped the previous one",
 	pending.PausedUpgrade:      "An upgrade that left hosts at the previous version on request",
 	pending.StoppedRollout:     "An `up` or `upgrade` that failed or was interrupted",
