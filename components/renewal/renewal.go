@@ -96,15 +96,16 @@ func storeOf(n components.Node, leaves iter.Seq2[string, pki.Leaf]) (resource.Fi
 	return file, err
 }
 
-// Salvage returns the certificates in the content of a host's StorePath, or nil if the file is missing or damaged.
-func Salvage(host string, content []byte) (out []pki.SalvagedLeaf) {
+// Salvage returns the certificates in a host's files. A host that is still joining has no StorePath, and so no successors.
+func Salvage(host string, files map[string][]byte) (out []pki.SalvagedLeaf) {
 	var in store
-	if json.Unmarshal(content, &in) != nil {
-		return nil
-	}
-	for _, c := range in.Certificates {
-		leaf := pki.SalvagedLeaf{Host: host, Name: c.Name}
-		for _, t := range c.Turns {
+	_ = json.Unmarshal(files[StorePath], &in) // The certificates in use replace a missing or damaged file.
+	for name, place := range components.Certificates {
+		leaf, turns := pki.SalvagedLeaf{Host: host, Name: name}, []turn{{PEM: string(files[place.Path])}}
+		if i := slices.IndexFunc(in.Certificates, func(c certificate) bool { return c.Name == name }); i >= 0 {
+			turns = in.Certificates[i].Turns
+		}
+		for _, t := range turns {
 			leaf.Bundles = append(leaf.Bundles, pki.NewSecret(t.PEM))
 		}
 		out = append(out, leaf)

@@ -42,6 +42,9 @@ func readMachine(ctx context.Context, handle host.Host, h inventory.Host, cluste
 		components.IdentityPath, components.ClusterCAPath, components.ClusterCAKeyPath, components.EtcdCAPath, components.FrontProxyCAPath,
 		components.ServiceKeyPath, components.ServicePubPath, kubernetes.ChainsPath, kubernetes.EncryptionPath, renewal.StorePath, adoption.MarkerPath, savedManifest,
 	}
+	for _, certificate := range components.Certificates {
+		paths = append(paths, certificate.Path)
+	}
 	var printed bytes.Buffer
 	_, err := handle.Run(ctx, host.Cmd{Args: append([]string{"sh", "-c", readScript, "read"}, paths...), Stdout: &printed, Root: true})
 	if exit, ok := errors.AsType[*host.ExitError](err); ok {

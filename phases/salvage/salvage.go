@@ -74,7 +74,7 @@ func etcdClusterID(ctx context.Context, members []machine, pool *host.Pool, reco
 func Leaves(ctx context.Context, name string, hosts []inventory.Host, pool *host.Pool) (out []pki.SalvagedLeaf) {
 	machines, _ := readAll(ctx, name, hosts, pool, len(hosts)) // The run's own checks report a host.
 	for _, m := range machines {
-		out = append(out, renewal.Salvage(m.Name, m.files[renewal.StorePath])...)
+		out = append(out, renewal.Salvage(m.Name, m.files)...)
 	}
 	return out
 }
@@ -107,7 +107,7 @@ func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 	for _, m := range machines {
 		if m.identity.UID == first.identity.UID {
 			out.Keys.Turns = max(out.Keys.Turns, m.identity.Turns)
-			out.Keys.Leaves = append(out.Keys.Leaves, renewal.Salvage(m.Name, m.files[renewal.StorePath])...)
+			out.Keys.Leaves = append(out.Keys.Leaves, renewal.Salvage(m.Name, m.files)...)
 		}
 	}
 	out.Notes = []string{"these parts of the state cannot be recovered: the run history, local backups, encryption keys that only older backups use, and the records of removed hosts and unfinished revocations"}

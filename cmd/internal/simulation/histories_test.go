@@ -189,6 +189,8 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 grow shrink:cp-1@6:lose-disk:cp-1 lose-state=5",
 		"found:compact lose-majority:cp-2 repair grow shrink:cp-3",
 		"found:1 lose-disk:cp-1 lose-state",
+		"found:1 grow@66 upgrade:w-1 lose-state",
+		"found:1 grow@260 lose-state",
 		"found:3 partition:w-1 revoke:kubeconfig",
 		"found:1 grow lose-majority:cp-1 repair older-state",
 		"found:etcd rotate:etcd@15:lose-disk:etcd-3 repair lose-majority:etcd-1 lose-state",
