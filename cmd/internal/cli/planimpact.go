@@ -58,16 +58,9 @@ func converted[From, To any](all []From, convert func(From) To) []To {
 }
 
 func shownEviction(e operation.Eviction) view.Eviction             { return view.Eviction(e) }
+func shownDifference(c resource.Change) view.Difference            { return view.Difference(c) }
 func shownGrant(g resource.Grant) view.Grant                       { return view.Grant(g) }
 func shownInterruption(i operation.Interruption) view.Interruption { return view.Interruption(i) }
-
-func shownDifferences(changes []resource.Change) []view.Difference {
-	var out []view.Difference
-	for _, c := range changes {
-		out = append(out, view.Difference(c))
-	}
-	return out
-}
 
 func shownWithdrawals(all []withdrawal.Withdrawal) []view.Withdrawal {
 	return converted(all, func(w withdrawal.Withdrawal) view.Withdrawal {

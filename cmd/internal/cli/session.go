@@ -304,7 +304,7 @@ func shownPlan(p operation.Plan) view.Plan {
 func shownSteps(h operation.HostSteps, changes map[resource.Key][]resource.Change) []view.Step {
 	out := make([]view.Step, len(h.Steps))
 	for i, s := range h.Steps {
-		out[i] = view.Step{Verb: view.Verb(s.Verb), Kind: string(s.Key.Kind), Title: s.Want.Title(), Why: s.Why, Changes: shownDifferences(changes[s.Key]),
+		out[i] = view.Step{Verb: view.Verb(s.Verb), Kind: string(s.Key.Kind), Title: s.Want.Title(), Why: s.Why, Changes: converted(changes[s.Key], shownDifference),
 			FirstStart: s.FirstStart(), OnlyRereads: s.OnlyRereads()}
 		if s.Key.Kind == resource.KindSchedule {
 			out[i].Kind, out[i].Title = string(resource.KindNode), s.Key.Host // drain node worker-1
