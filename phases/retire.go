@@ -34,7 +34,8 @@ func retireWaves(c *cluster.Model) (waves []engine.Wave, _ error) {
 	for _, other := range c.Inventory.Members() {
 		if w := withoutMember(other); other.Name != h.Name && c.Hosts[h.Name].OtherEtcd && c.Hosts[other.Name].OtherEtcd {
 			w.Why = "it has the data of another etcd cluster"
-			waves = append(waves, w, engine.Wave{Why: w.Why, Resources: []resource.Resource{resource.Aside{Host: other.Name}}})
+			server := resource.NoUnit{Host: other.Name, Name: "kube-apiserver.service"} // Its keys may be outdated too.
+			waves = append(waves, w, engine.Wave{Why: w.Why, Resources: []resource.Resource{server, resource.Aside{Host: other.Name}}})
 		} else if other.Name != h.Name && c.Rejoins(other.Name) {
 			w.Why = "it has lost its data"
 			waves = append(waves, w)

@@ -393,7 +393,7 @@ func OtherAPIServers(e *engine.Env, h inventory.Host) []health.Condition {
 			return ctx.Err()
 		}
 		for _, other := range e.Others(h.Name) {
-			if err := e.Serving(ctx, other); err != nil {
+			if err := e.Serving(ctx, other); err != nil && !e.Cluster.Hosts[other].OtherEtcd { // A replacement stops that one.
 				return fmt.Errorf("%s: %w", other, err)
 			}
 		}
