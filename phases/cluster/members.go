@@ -211,7 +211,8 @@ func (c *Model) lostData() etcdapi.Members {
 func (c *Model) hasLostData(name string) bool {
 	h, listed := c.Inventory.Get(name)
 	m, ok := c.Etcd.Members.Find(name, PeerURL(h))
-	return listed && c.Inventory.RunsEtcd(h) && ok && m.Voter && m.Started && !m.Alive && (m.Split || c.Hosts[name].EtcdData == NoData)
+	canFound := c.Identity.EtcdClusterID == state.EtcdClusterID(c.Identity.EtcdToken, Founders(c.Identity)) // False for a recovered state.
+	return listed && c.Inventory.RunsEtcd(h) && ok && m.Voter && (m.Started || !canFound) && !m.Alive && (m.Split || c.Hosts[name].EtcdData == NoData)
 }
 
 // Rejoins reports whether a replacement removes a host's member and adds it again. Members that have lost their data are
