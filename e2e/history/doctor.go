@@ -20,12 +20,13 @@ type step struct {
 }
 
 var (
-	prompts       = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
-	wantedVersion = regexp.MustCompile(`set spec.kubernetes.version to (v\d+\.\d+\.\d+)`)
-	removedWorker = regexp.MustCompile(`--allow-remove w-\d`)
-	outdatedSpec  = regexp.MustCompile(`list the cluster's current control-plane hosts|error \[stale-state\] on (cp|etcd)-(?s:.*)its recovery is not finished`)
-	replacement   = regexp.MustCompile(`-> replace the host:\s+clusterctl (replace .*)`)
-	lastCommand   = regexp.MustCompile(`clusterctl [a-z][^"\\;]*`)
+	prompts        = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
+	wantedVersion  = regexp.MustCompile(`set spec.kubernetes.version to (v\d+\.\d+\.\d+)`)
+	runningVersion = regexp.MustCompile(`to the running version, (v[\d.]+), for the restore`)
+	removedWorker  = regexp.MustCompile(`--allow-remove w-\d`)
+	outdatedSpec   = regexp.MustCompile(`list the cluster's current control-plane hosts|error \[stale-state\] on (cp|etcd)-(?s:.*)its recovery is not finished`)
+	replacement    = regexp.MustCompile(`-> replace the host:\s+clusterctl (replace .*)`)
+	lastCommand    = regexp.MustCompile(`clusterctl [a-z][^"\\;]*`)
 )
 
 // doctor returns the next steps, and whether the cluster is healthy. Without a report, the step is the command in the error.
@@ -94,6 +95,10 @@ func (p *Player) consenting(words ...string) Result {
 	r := p.cli(words...)
 	if version := wantedVersion.FindStringSubmatch(r.Stderr); version != nil {
 		p.edit(func(s *settings) { s.version, s.emulate = version[1], false })
+		r = p.cli(words...)
+	}
+	if version := runningVersion.FindStringSubmatch(r.Stderr); version != nil {
+		p.edit(func(s *settings) { s.version = version[1] })
 		r = p.cli(words...)
 	}
 	if strings.Contains(r.Stderr, "spec.upgradePolicy.emulate to true") {

@@ -65,6 +65,6 @@ func (v *View) noteVersionChange() {
 	for _, c := range v.Path.Changes {
 		changes = append(changes, fmt.Sprintf("%s %s to %s", c.Component, strings.Join(c.From, " and "), c.To))
 	}
-	v.Notes = append(v.Notes, fmt.Sprintf("the restore changes the cluster to Kubernetes %s, the backup's minor version (%s); the nodes follow after the control plane, and workers are drained as in an upgrade",
+	v.Notes = append(v.Notes, fmt.Sprintf("the restore changes the cluster to Kubernetes %s (%s); the nodes follow after the control plane, and workers are drained as in an upgrade",
 		v.Prepared.Cluster.Release.Kubernetes, strings.Join(changes, ", ")))
 }

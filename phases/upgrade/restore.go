@@ -8,13 +8,16 @@ import (
 	"clusterctl/components/release"
 )
 
-// replacedByRestore reports whether the request restores a backup of the wanted minor version while another one runs. The
-// rules for a rolling change do not apply then: the whole control plane stops, and starts on data of its own version.
+// replacedByRestore reports whether the request restores a backup of the wanted minor version while another one runs, or
+// while a change to the wanted version is unfinished. The rules for a rolling change do not apply then: the whole control
+// plane stops, and starts on data of its own version.
 func (r Request) replacedByRestore(to *version.Version, all []seen) bool {
-	if r.Backup == nil || release.Minor(r.Backup) != release.Minor(to) || r.To.Former != nil {
+	if r.Backup == nil || release.Minor(r.Backup) != release.Minor(seen{v: to, emulated: r.To.Emulated()}.behaves()) {
 		return false
 	}
-	return slices.ContainsFunc(of(all, slices.Concat([]string{"etcd"}, plane, node)...), func(s seen) bool {
+	kubernetes, pending := of(all, slices.Concat(plane, node)...), func(s seen) bool { return s.text() != r.wanted(s.component) }
+	unfinished := slices.ContainsFunc(kubernetes, pending) && slices.ContainsFunc(kubernetes, func(s seen) bool { return s.v.Equal(to) && !pending(s) })
+	return unfinished || r.To.Former == nil && slices.ContainsFunc(append(kubernetes, of(all, "etcd")...), func(s seen) bool {
 		wanted, err := version.NewSemver(r.wanted(s.component))
 		return err == nil && release.Minor(wanted) != release.Minor(s.behaves())
 	})

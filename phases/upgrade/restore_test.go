@@ -27,6 +27,8 @@ func TestRestoreChangesToTheMinorVersionOfItsBackup(t *testing.T) {
 		"backup of another version": {r: upgrade.Request{Running: upgraded, To: before, Backup: backup("v1.32.9")}, refused: true},
 		"backup of unknown version": {r: upgrade.Request{Running: upgraded, To: before}, refused: true},
 		"patch downgrade":           {r: upgrade.Request{Running: live("v1.33.9", "v3.6.40"), To: before, Backup: backup("v1.33.4")}, refused: true},
+		"unfinished patch upgrade":  {r: upgrade.Request{Running: with(old(), "w-1", "kubelet", "v1.33.1"), To: before, Backup: backup("v1.33.1")}, restored: true},
+		"new patch upgrade":         {r: upgrade.Request{Running: live("v1.33.1", "v3.6.40"), To: before, Backup: backup("v1.33.1")}, stops: []string{"v1.33.4"}},
 		"up continues with nodes":   {r: upgrade.Request{Running: with(old(), "w-1", "kubelet", "v1.34.2"), To: before}, stops: []string{"v1.33.4"}},
 		"up without an API server":  {r: upgrade.Request{Running: map[string]map[string]string{"w-1": {"kubelet": "v1.34.2"}}, To: before}, refused: true},
 	} {
