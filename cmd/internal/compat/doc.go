@@ -1,6 +1,6 @@
 // Package compat tests the compatibility promises in docs/reference/compatibility.md. It needs no cluster.
 //
-// testdata/interface.txt lists the released interface and may only grow.
+// testdata/interface.txt lists the interface of the latest release. CHANGELOG.md must name whatever is removed from it.
 //
 // Each directory in testdata/releases was written by the code of the commit that it is named after, and must never be
 // edited. It holds that release's example specs, the state of one cluster in each form, backup metadata and a bundle

@@ -21,7 +21,7 @@ import (
 	"clusterctl/cmd/internal/cli"
 )
 
-var extend = flag.Bool("extend", false, "add the current interface to testdata/interface.txt, before a release")
+var record = flag.Bool("record", false, "write the current interface to testdata/interface.txt, for a release")
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -30,19 +30,84 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestTheReleasedInterfaceOnlyGrows(t *testing.T) {
+func TestTheChangelogNamesEveryRemoval(t *testing.T) {
 	const list = "testdata/interface.txt"
 	source := os.DirFS("../../..")
 	current := slices.Concat(commands(cli.Commands(), "clusterctl"), specFields(t, source), sourceEntries(t, source))
-	released := strings.Split(strings.TrimSpace(string(read(t, list))), "\n")
-	for _, entry := range released {
-		if !slices.Contains(current, entry) {
-			t.Errorf("removed or changed: %s", entry)
+	if *record {
+		must(t, os.WriteFile(list, []byte(strings.Join(slices.Compact(slices.Sorted(slices.Values(current))), "\n")+"\n"), 0o644))
+	}
+	named := removals(string(read(t, "../../../CHANGELOG.md")))
+	for entry := range strings.Lines(string(read(t, list))) {
+		if entry = strings.TrimSpace(entry); !slices.Contains(current, entry) && !excused(entry, named) {
+			t.Errorf("removed or changed: %s; restore it, or list `%s` under Removed in CHANGELOG.md", entry, userName(entry))
 		}
 	}
-	if *extend {
-		all := slices.Compact(slices.Sorted(slices.Values(append(released, current...))))
-		must(t, os.WriteFile(list, []byte(strings.Join(all, "\n")+"\n"), 0o644))
+}
+
+// removals returns the code spans in the first column of the table Removed, in the changelog's section Unreleased.
+func removals(changelog string) (out []string) {
+	_, section, _ := strings.Cut(changelog, "\n## Unreleased\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	_, table, _ := strings.Cut(section, "\n### Removed\n")
+	table, _, _ = strings.Cut(table, "\n### ")
+	for _, cell := range regexp.MustCompile(`(?m)^\|([^|]*)`).FindAllString(table, -1) {
+		for _, span := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(cell, -1) {
+			out = append(out, span[1])
+		}
+	}
+	return out
+}
+
+// userName returns the name by which the changelog refers to an entry of the interface.
+func userName(entry string) string {
+	kind, name, _ := strings.Cut(entry, " ")
+	switch kind {
+	case "command", "flag":
+		return strings.TrimPrefix(name, "clusterctl ")
+	case "field":
+		return strings.TrimPrefix(name, ".")
+	case "value":
+		field, value, _ := strings.Cut(strings.TrimPrefix(name, "."), " ")
+		return field + ": " + strings.Trim(value, `"`)
+	case "json":
+		return strings.Fields(name)[1]
+	case "exit":
+		return "exit " + strings.Fields(name)[0]
+	}
+	return name
+}
+
+// excused reports whether one of the names is the entry, or the command or spec field that contains it.
+func excused(entry string, names []string) bool {
+	own := userName(entry)
+	return slices.ContainsFunc(names, func(name string) bool {
+		rest, ok := strings.CutPrefix(own, name)
+		return ok && (rest == "" || strings.ContainsAny(rest[:1], " .[:"))
+	})
+}
+
+func TestOnlyTheUnreleasedRemovalsExcuseAnEntry(t *testing.T) {
+	names := removals("# Changelog\n\n## Unreleased\n\n### Removed\n\n" +
+		"| `upgrade --back`, `cis` | Use `upgrade --rollback` |\n| `spec.host.ufw`, `spec.network.cni: calico`, `exit 7` | None |\n" +
+		"\n### Changed\n\n| `status` | None |\n\n## Earlier\n\n### Removed\n\n| `down` | None |\n")
+	for entry, want := range map[string]bool{
+		"flag clusterctl upgrade --back":     true,
+		"flag clusterctl upgrade --backup":   false,
+		"flag clusterctl upgrade --rollback": false,
+		"command clusterctl upgrade":         false,
+		"flag clusterctl cis --output":       true,
+		"command clusterctl status":          false,
+		"command clusterctl down":            false,
+		`value .spec.host.ufw "manage"`:      true,
+		`value .spec.network.cni "calico"`:   true,
+		`value .spec.network.cni "cilium"`:   false,
+		"exit 7 rehearsal.Findings":          true,
+		"exit 6 audit.Findings":              false,
+	} {
+		if got := excused(entry, names); got != want {
+			t.Errorf("%s: excused %v, want %v", entry, got, want)
+		}
 	}
 }
 
@@ -105,7 +170,9 @@ func specFields(t *testing.T, source fs.FS) (out []string) {
 
 var (
 	metric   = regexp.MustCompile(`(?:TYPE clusterctl_|gauge\("clusterctl_|\bg\.(?:add|findings)\(")(\w+)`)
-	exitCode = regexp.MustCompile(`(?m)^\texit(\w+) += (\d+)$`)
+	exitCode = regexp.MustCompile(`(?m)^\texit(\w+) += (\d+)\b`)
+	// exportedExitCode matches the codes that the packages of errors define.
+	exportedExitCode = regexp.MustCompile(`(?m)^const Exit(\w+) = (\d+)$`)
 	// printed matches the files whose types commands print as JSON.
 	printed = regexp.MustCompile(`^(cmd/internal/(cli|view)/\w+|components/bundle/(manifest|verify|notices/notices)|provision/spec/problem|phases/conformance/results)\.go$`)
 )
@@ -120,6 +187,9 @@ func sourceEntries(t *testing.T, source fs.FS) (out []string) {
 		text, err := fs.ReadFile(source, name)
 		for _, m := range metric.FindAllSubmatch(text, -1) {
 			out = append(out, "metric clusterctl_"+string(m[1]))
+		}
+		for _, m := range exportedExitCode.FindAllSubmatch(text, -1) {
+			out = append(out, "exit "+string(m[2])+" "+path.Base(path.Dir(name))+"."+string(m[1]))
 		}
 		if printed.MatchString(name) {
 			out = append(out, jsonFields(t, name, text)...)
