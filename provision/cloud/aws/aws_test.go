@@ -233,6 +233,30 @@ func TestPoliciesNameNoMoreThanTheyMust(t *testing.T) {
 	}
 }
 
+// volumesTagged answers a look-up of the volumes that have all of the given tags.
+func volumesTagged(want map[string]any) map[string]any {
+	const owner, driver = "kubernetes.io/cluster/dev", "ebs.csi.aws.com/cluster"
+	var ids []any
+	for _, volume := range []struct {
+		id   string
+		tags map[string]any
+	}{
+		{"vol-root-disk", map[string]any{owner: "owned", clusterTag: "dev"}},
+		{"vol-1", map[string]any{owner: "owned", driver: "true"}},                    // cloud revision 1
+		{"vol-2", map[string]any{owner: "owned", driver: "true", clusterTag: "dev"}}, // cloud revision 2
+		{"vol-of-prod", map[string]any{"kubernetes.io/cluster/prod": "owned", driver: "true", clusterTag: "prod"}},
+	} {
+		matches := true
+		for key, value := range want {
+			matches = matches && volume.tags[key] == value
+		}
+		if matches {
+			ids = append(ids, volume.id)
+		}
+	}
+	return map[string]any{"ids": ids}
+}
+
 // TestLeftoversAreWhatNobodyWouldDelete: what carries our own tag too and is in the state is not left,
 // and what is told of and there no more is not either, nor what is in another network.
 func TestLeftoversAreWhatNobodyWouldDelete(t *testing.T) {
@@ -240,10 +264,7 @@ func TestLeftoversAreWhatNobodyWouldDelete(t *testing.T) {
 	answer := func(token string, args map[string]any) (map[string]any, error) {
 		switch token {
 		case "aws:ebs/getEbsVolumes:getEbsVolumes":
-			if _, ours := args["tags"].(map[string]any)[clusterTag]; ours {
-				return map[string]any{"ids": []any{"vol-ours"}}, nil
-			}
-			return map[string]any{"ids": []any{"vol-ours", "vol-1"}}, nil
+			return volumesTagged(args["tags"].(map[string]any)), nil
 		case "aws:ec2/getVpcs:getVpcs":
 			return map[string]any{"ids": []any{"vpc-ours"}}, nil
 		case "aws:ec2/getSubnets:getSubnets":
@@ -276,6 +297,7 @@ func TestLeftoversAreWhatNobodyWouldDelete(t *testing.T) {
 	c := parse(t, bastion)
 	theirs := []layout.Leftover{
 		{Type: volumeType, ID: "vol-1", Text: "volume vol-1", Volume: true}, // it holds no network
+		{Type: volumeType, ID: "vol-2", Text: "volume vol-2", Volume: true},
 		{Type: classicType, ID: "a1", Text: "load balancer a1"},
 	}
 	c.Seen = layout.Seen{Founded: true, IDs: []string{"vpc-ours"}, Pending: map[string][]string{subnetType: {"dev-a"}}} // it is looked for
@@ -288,7 +310,7 @@ func TestLeftoversAreWhatNobodyWouldDelete(t *testing.T) {
 		t.Errorf("left are %v, want %v", got, want)
 	}
 	c.Seen.IDs = append(c.Seen.IDs, "a1") // a run that was cut off had taken it over
-	if got, want := left(c), []layout.Leftover{theirs[0], stray}; !slices.Equal(got, want) {
+	if got, want := left(c), []layout.Leftover{theirs[0], theirs[1], stray}; !slices.Equal(got, want) {
 		t.Errorf("left are %v, want %v", got, want)
 	}
 }

@@ -29,7 +29,7 @@ const classicFunction = "aws:elb/getLoadBalancer:getLoadBalancer"
 
 // Leftovers is a program that finds what deleting everything in the state would leave: what Kubernetes'
 // controllers made for the cluster (load balancers of Services with their security groups, and volumes,
-// which carry the cluster's tag as owner and not ours), and what carries our tag and is not in the state,
+// which carry the cluster's tag as owner), and what carries our tag and is not in the state,
 // as after a plugin that died. It asks for nothing.
 func Leftovers(c layout.Cluster, found *[]layout.Leftover) pulumi.RunFunc {
 	return func(ctx *pulumi.Context) error {
@@ -52,7 +52,7 @@ func Leftovers(c layout.Cluster, found *[]layout.Leftover) pulumi.RunFunc {
 // ofControllers are what Kubernetes' controllers made: volumes anywhere, and what is in the cluster's network.
 // A cluster of the same name that another tool made has the same tags, in a network of its own.
 func (b *builder) ofControllers() ([]layout.Leftover, error) {
-	owned, ours := map[string]string{ownedTag(b.name): "owned"}, map[string]string{clusterTag: b.name}
+	owned := map[string]string{ownedTag(b.name): "owned"}
 	here := map[string]any{"name": "vpc-id", "values": []string{b.vpcID()}}
 	subnets, err := b.find(lookups()[subnetType], nil, here)
 	if err != nil {
@@ -68,7 +68,7 @@ func (b *builder) ofControllers() ([]layout.Leftover, error) {
 		if err != nil {
 			return nil, err
 		}
-		mine, err := b.find(leftovers()[typ], ours)
+		mine, err := b.ofProgram(typ)
 		if err != nil {
 			return nil, err
 		}
@@ -87,6 +87,20 @@ func (b *builder) ofControllers() ([]layout.Leftover, error) {
 	}
 	classic, err := b.classicBalancers(subnets)
 	return append(out, classic...), err
+}
+
+// csiTag is the tag that aws-ebs-csi-driver puts on every volume that it creates (AwsEbsDriverTagKey), with the value "true".
+const csiTag = "ebs.csi.aws.com/cluster"
+
+// ofProgram returns the resources of a type that the Pulumi program created.
+// The CSI driver's volumes have the cluster's tag too, for cost allocation.
+func (b *builder) ofProgram(typ string) ([]string, error) {
+	tagged, err := b.find(leftovers()[typ], map[string]string{clusterTag: b.name})
+	if err != nil || typ != volumeType {
+		return tagged, err
+	}
+	provisioned, err := b.find(leftovers()[typ], map[string]string{clusterTag: b.name, csiTag: "true"})
+	return slices.DeleteFunc(tagged, func(id string) bool { return slices.Contains(provisioned, id) }), err
 }
 
 // vpcID is the id of the network that the cluster is in.
