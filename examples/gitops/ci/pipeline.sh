@@ -102,11 +102,13 @@ clean_up() {
 
 # Runs a Git command against the repository's server. The token reaches Git through the environment.
 remote() {
-  local command=$1 login=()
+  local command=$1 server=${PUSH_URL:-origin} login=()
   shift
+  # GitLab Runner's insteadOf rules add the read-only job token to the server's URLs. They match no URL that has a user.
+  [[ $server == *://*@* ]] || server=${server/:\/\//://x-access-token@}
   # shellcheck disable=SC2016
   [ -z "${PUSH_TOKEN:-}" ] || login=(-c credential.helper= -c 'credential.helper=!printf "username=x-access-token\npassword=%s\n" "$PUSH_TOKEN" #')
-  GIT_TERMINAL_PROMPT=0 git "${login[@]}" "$command" --quiet "${PUSH_URL:-origin}" "$@"
+  GIT_TERMINAL_PROMPT=0 git "${login[@]}" "$command" --quiet "$server" "$@"
 }
 
 has_ref() { git rev-parse --quiet --verify "$1" >/dev/null; }
