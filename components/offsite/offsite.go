@@ -70,7 +70,7 @@ func Config(n components.Node, dir string, turns int) (resource.File, error) {
 	file, err := components.JSON(n.Host.Name, configPath, config{
 		Endpoint: bucket.Endpoint, Region: bucket.Region, Bucket: bucket.Bucket, Prefix: bucket.Prefix,
 		AccessKeyID: upload.AccessKeyID, SecretAccessKey: strings.TrimSpace(string(n.Texts.File(upload.SecretAccessKeyPath))),
-		Recipients: n.Spec.Spec.State.AgeRecipients, Host: spec.ShortHostName(n.Host.Name), Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
+		Recipients: n.Spec.Spec.State.SafeRecipients(), Host: spec.ShortHostName(n.Host.Name), Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
 		Record: record{n.Spec.Metadata.Name, n.Secrets.ClusterUID(), n.Secrets.EncryptionNames(), turns}, Retention: policy,
 	})
 	file.Mode, file.Secret = 0o600, true

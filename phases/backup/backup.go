@@ -172,7 +172,7 @@ func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string,
 	}
 	record.Encryption = append(record.Encryption, slices.DeleteFunc(needed.names(), func(name string) bool { return slices.Contains(record.Encryption, name) })...)
 	path, err := b.Commit(record)
-	return path, cmp.Or(err, unusable)
+	return path, cmp.Or(err, unusable, dir.Sealed.Exposure("a copy of the cluster's keys", nil).Err())
 }
 
 // Kept is a backup that a file holds.

@@ -16,7 +16,6 @@ import (
 	"strings"
 	"sync"
 
-	"filippo.io/age"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/phases/state"
@@ -37,13 +36,16 @@ type Copies interface {
 const about = ".json"
 
 // CopyTo copies a backup with all that stands beside it, and returns the name of the copy.
-// With recipients, the copy is encrypted.
-func CopyTo(to Copies, file string, recipients ...age.Recipient) (string, error) {
+// The copy is encrypted, unless the spec has no recipients and allows that.
+func CopyTo(to Copies, file string, sealed state.Sealed) (string, error) {
+	if err := sealed.Exposure("the snapshot", to).Err(); err != nil {
+		return "", err
+	}
 	name := filepath.Base(file)
 	object, plain := name, []string{"", state.PackedSuffix, about}
-	if len(recipients) > 0 {
+	if len(sealed.Recipients) > 0 {
 		object, plain = name+encrypted, plain[1:]
-		if err := uploadEncrypted(to, object, file, recipients); err != nil {
+		if err := uploadEncrypted(to, object, file, sealed.Recipients); err != nil {
 			return "", err
 		}
 	}

@@ -30,7 +30,7 @@ func (s Store) Keep(path string, prune *time.Duration) (out []Kept, err error) {
 	out = append(out, here)
 	if err == nil && s.Copies != nil {
 		var copied string
-		if copied, err = CopyTo(s.Copies, path, s.State.Sealed.Recipients...); err != nil {
+		if copied, err = CopyTo(s.Copies, path, s.State.Sealed); err != nil {
 			err = fmt.Errorf("cannot copy the snapshot to %s: %w", s.Copies.String(), err)
 		}
 		out = append(out, Kept{Path: copied, Size: here.Size, Record: here.Record})

@@ -16,23 +16,17 @@ func hasKey(recipients []string, key string) bool {
 	return slices.ContainsFunc(recipients, func(r string) bool { return spec.RecipientKey(r) == key })
 }
 
-// UnsafeRecipients refuses to encrypt the keys for the published test key, or only for samples. It accepts the recipients
-// that the state already has, and those of a backup that replaces a lost state.
+// UnsafeRecipients refuses to encrypt the keys only for the sample key. It accepts the recipients that the state already has,
+// and those of a backup that replaces a lost state.
 func UnsafeRecipients(c *spec.Cluster, dir *state.Dir) ([]finding.Finding, error) {
 	change, err := dir.Recipients()
 	if err != nil || dir.Unpacked() {
 		return nil, err
 	}
 	wanted := c.Spec.State.AgeRecipients
-	own := slices.ContainsFunc(wanted, func(r string) bool {
-		return !slices.Contains([]string{spec.PublishedRecipient, spec.SampleRecipient}, spec.RecipientKey(r))
-	})
-	const replace = "replace it with a public key from age-keygen (docs/guides/state.md)"
-	switch {
-	case hasKey(change.Added, spec.PublishedRecipient):
-		return []finding.Finding{finding.Refusal(c.Path, "spec.state.ageRecipients has a test key whose private key is published (it ends in Z6isGN), so anyone could decrypt the cluster's keys", replace)}, nil
-	case len(wanted) > 0 && !own && change.Changes():
-		return []finding.Finding{finding.Refusal(c.Path, "spec.state.ageRecipients has only a sample key, so you could not decrypt the cluster's keys again", replace)}, nil
+	if hasKey(wanted, spec.SampleRecipient) && !slices.ContainsFunc(wanted, spec.IsOwnRecipient) && change.Changes() {
+		return []finding.Finding{finding.Refusal(c.Path, "spec.state.ageRecipients has only a sample key, so you could not decrypt the cluster's keys again",
+			"replace it with a public key from age-keygen (docs/guides/state.md)")}, nil
 	}
 	return nil, nil
 }
@@ -50,7 +44,7 @@ func Recipients(c *spec.Cluster, dir *state.Dir, unattended bool) ([]finding.Fin
 	warn := func(message string, do remedy.Text) {
 		out = append(out, finding.Finding{Check: recipientsCheck, Severity: finding.SeverityWarning, Message: message, Remedy: do})
 	}
-	if hasKey(slices.Concat(change.Stored, change.Added), spec.PublishedRecipient) {
+	if hasKey(change.Stored, spec.PublishedRecipient) {
 		warn("the cluster's keys are encrypted for a test key whose private key is published (it ends in Z6isGN), so anyone with a copy of the state or a backup can decrypt it",
 			remedy.Textf("remove that key from spec.state.ageRecipients; then replace the cluster's keys: clusterctl certs revoke %[1]s --leaked state; then take a new backup: clusterctl etcd backup %[1]s; then delete the older backups, and change the credentials in your Secrets", c.Path))
 	}
@@ -75,9 +69,13 @@ func Recipients(c *spec.Cluster, dir *state.Dir, unattended bool) ([]finding.Fin
 	return out, nil
 }
 
-func recipients(ctx context.Context, in Input) ([]finding.Finding, error) {
-	if refused, err := exposed(ctx, in); err != nil || len(refused) > 0 { // That check has its own row.
-		return nil, err
+func recipients(_ context.Context, in Input) ([]finding.Finding, error) {
+	if in.State.Exposure() != nil { // That check has its own row.
+		return nil, nil
 	}
-	return Recipients(in.Cluster.Spec, in.State, in.Unattended)
+	c := in.Cluster.Spec
+	if e := (state.Sealed{Names: c.Spec.State.AgeRecipients}).Exposure("the cluster's keys", nil); e != nil && in.Fresh && !in.State.Emergency {
+		return reportExposure(c, e, false), nil // An existing cluster continues without that key.
+	}
+	return Recipients(c, in.State, in.Unattended)
 }

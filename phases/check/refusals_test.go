@@ -22,27 +22,6 @@ func TestMachinesThatTheSpecWantsOtherwiseAreReplacedOneByOne(t *testing.T) {
 	}
 }
 
-func TestKeysOfANewClusterGoToABucketEncrypted(t *testing.T) {
-	in := Input{Env: withPolicy(spec.Network{}), State: state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")}
-	in.Cluster.Spec.Spec.State.S3 = &spec.Bucket{Bucket: "states"}
-	in.Fresh = true
-	refused, err := exposed(t.Context(), in)
-	if len(refused) != 1 {
-		t.Fatalf("refused %+v, error %v", refused, err)
-	}
-	if got := refused[0].Remedy; got != "set spec.state.ageRecipients (docs/guides/state.md), or set spec.state.unencrypted: true" {
-		t.Errorf("remedy %q", got)
-	}
-	in.Fresh = false
-	if refused, err := exposed(t.Context(), in); len(refused) > 0 || err != nil {
-		t.Errorf("a cluster whose keys are there already cannot be changed any more: %+v, error %v", refused, err)
-	}
-	in.Fresh, in.Cluster.Spec.Spec.State.Unencrypted = true, true
-	if refused, err := exposed(t.Context(), in); len(refused) > 0 || err != nil {
-		t.Errorf("it was allowed: %+v, error %v", refused, err)
-	}
-}
-
 func TestAnEtcdOfOneMemberIsNamed(t *testing.T) {
 	e := withPolicy(spec.Network{})
 	found := singleMember(t.Context(), e)

@@ -4,17 +4,30 @@ import (
 	"context"
 
 	"clusterctl/phases/finding"
+	"clusterctl/phases/state"
+	"clusterctl/provision/spec"
 )
 
-// exposed refuses to put keys that nobody can read yet where everybody can who may read the bucket.
+// exposed predicts the refusals of the code that writes keys and snapshots, so that a run stops before its first change.
 func exposed(_ context.Context, in Input) ([]finding.Finding, error) {
-	s := in.Cluster.Spec.Spec.State
-	if s.S3 == nil || len(s.AgeRecipients) > 0 || s.Unencrypted {
-		return nil, nil
+	c := in.Cluster.Spec
+	if e := in.State.Exposure(); e != nil {
+		change, err := in.State.Recipients()
+		return reportExposure(c, e, in.State.Emergency && (change.WasPlain || len(change.Stored) > 0) && !change.Changes()), err
 	}
-	if encrypted, err := in.State.Encrypted(); err != nil || !encrypted && !in.Fresh {
-		return nil, err
+	if b := c.Spec.Etcd.BackupBucket; b != nil { // Certificates must not expire because of the backup bucket.
+		return reportExposure(c, in.State.Sealed.Exposure("etcd snapshots", "the bucket "+b.Bucket), in.State.Emergency || in.Operation&^Up != 0), nil
 	}
-	return []finding.Finding{finding.Refusal(in.Cluster.Spec.Path, "the cluster's keys would be stored in the bucket "+s.S3.Bucket+" without encryption",
-		"set spec.state.ageRecipients (docs/guides/state.md), or set spec.state.unencrypted: true")}, nil
+	return nil, nil
+}
+
+// reportExposure returns a refusal, or a warning if the run may continue. e may be nil.
+func reportExposure(c *spec.Cluster, e *state.Exposure, continues bool) []finding.Finding {
+	switch {
+	case e == nil:
+		return nil
+	case continues:
+		return []finding.Finding{{Check: "state-encryption", Severity: finding.SeverityWarning, Message: e.Message, Remedy: e.Remedy}}
+	}
+	return []finding.Finding{finding.Refusal(c.Path, e.Message, e.Remedy)}
 }

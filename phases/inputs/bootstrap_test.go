@@ -90,7 +90,7 @@ func TestFoundingInABucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := &machine{Dir: state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev"), workers: workers}
-		m.Shared = store
+		m.Shared, m.Sealed.Unencrypted = store, true
 		return m
 	}
 	for at, name := range []string{"WhileMachinesAreMade", "BeforeKeys", "BeforeIdentity", "BeforeInventory", "AfterAll"} {
@@ -113,7 +113,7 @@ func sealed(t *testing.T) state.Sealed {
 // twoFounders: both have planned when there was nothing, and the second one acts in the middle of the first.
 func twoFounders(t *testing.T, at int, machineOf func(*testing.T, int) *machine, how state.Sealed) {
 	one, two := machineOf(t, 1), machineOf(t, 2)
-	two.Sealed = how
+	two.Sealed, two.Sealed.Unencrypted = how, true
 	one.plan(t)
 	two.plan(t)
 	var twos error

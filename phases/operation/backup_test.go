@@ -387,7 +387,7 @@ func (u *uploads) Upload(name, _ string) error {
 func TestTheSnapshotBeforeAnUpgradeIsCopiedToo(t *testing.T) {
 	o, _, _ := living(t)
 	to := &uploads{}
-	o.Copies = to
+	o.Copies, o.State.Sealed.Unencrypted = to, true
 	err := o.withCluster(t.Context(), func(e *engine.Env) error { return o.saveEtcd(t.Context(), e, event.Discard) })
 	if err != nil || !slices.Contains(to.names, ".db") || !slices.Contains(to.names, ".json") {
 		t.Errorf("copied %q, %v", to.names, err)
@@ -427,7 +427,7 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 		if err := os.WriteFile(path+state.PackedSuffix, []byte(age.String()), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := backup.CopyTo(store, path); err != nil {
+		if _, err := backup.CopyTo(store, path, state.Sealed{Unencrypted: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -451,7 +451,7 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 	}
 	newer := filepath.Join(t.TempDir(), now.Format("etcd-20060102T150405Z.db"))
 	snapshot(t, newer, &backup.Record{Cluster: "other", ClusterUID: "another", Taken: now})
-	if _, err := backup.CopyTo(store, newer); err != nil {
+	if _, err := backup.CopyTo(store, newer, state.Sealed{Unencrypted: true}); err != nil {
 		t.Fatal(err)
 	}
 	o.State = state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
@@ -478,7 +478,7 @@ func (refusing) List(string) ([]string, error) { return nil, errNo }
 // TestABucketThatRefusesDoesNotFillThisMachine: older backups go here all the same.
 func TestABucketThatRefusesDoesNotFillThisMachine(t *testing.T) {
 	o, _, _ := living(t)
-	o.Copies = refusing{}
+	o.Copies, o.State.Sealed.Unencrypted = refusing{}, true
 	stored, _, err := o.State.Secrets()
 	if err != nil {
 		t.Fatal(err)

@@ -61,7 +61,7 @@ func TestTheSecondFounderMakesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := &machines{}
-		o.Provider, o.State.Shared = m, store
+		o.Provider, o.State.Shared, o.State.Sealed.Unencrypted = m, store, true
 		run := o.upRun()
 		run.Bundle = false
 		v, err := o.look(t.Context(), run, check.Plan)

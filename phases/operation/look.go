@@ -197,6 +197,7 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 		v.Findings = append(v.Findings, found...)
 	}
 	v.noteAutoscaled(ctx, e)
+	o.State.Emergency = o.State.Emergency || v.isRepair()
 	check.RelaxForRecovery(v.run.Operation, o.checkInput(v, e), v.Findings)
 	unfinished, err := o.judgePending(v)
 	if err != nil {

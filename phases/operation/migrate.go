@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -51,6 +52,11 @@ func (o *Operation) MigrateState(ctx context.Context, from *state.Dir, keepDesti
 	}
 	if err := errors.Join(inputs.CheckOwner(o.Spec, current.State), inputs.CheckFormat(current.State), o.refuseUnsafeRecipients(current.State)); err != nil {
 		return Migrated{}, err
+	}
+	if current.State == from {
+		if err := cmp.Or(o.State.Exposure().Err(), o.refuseDecryption(from)); err != nil {
+			return Migrated{}, err
+		}
 	}
 	inv, _, err := current.lastHosts(ctx)
 	if err != nil {

@@ -60,7 +60,7 @@ func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
 	must(os.WriteFile(older+state.PackedSuffix, []byte("state"), 0o600))
 	for path, taken := range map[string]time.Time{older: now.Add(-time.Hour), newer: now} {
 		snapshot(t, path, &backup.Record{Cluster: "dev", ClusterUID: keys.ClusterUID(), Taken: taken})
-		_, err := backup.CopyTo(store, path, identity.Recipient())
+		_, err := backup.CopyTo(store, path, state.Sealed{Recipients: []age.Recipient{identity.Recipient()}})
 		must(err)
 	}
 	must(offSiteWarning(t, o, now))
@@ -120,7 +120,7 @@ func TestBucketWithoutTheCurrentKeysIsReported(t *testing.T) {
 		if err := os.WriteFile(path+state.PackedSuffix, []byte("state"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := backup.CopyTo(store, path); err != nil {
+		if _, err := backup.CopyTo(store, path, state.Sealed{Unencrypted: true}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,9 +19,10 @@ import (
 
 // as selects the row of pending.Table until the returned function is called. A command that calls another keeps its own row.
 func (o *Operation) as(command pending.Command) (restore func()) {
-	outer := o.row
+	outer, emergency := o.row, o.State.Emergency
 	o.row = cmp.Or(outer, command)
-	return func() { o.row = outer }
+	o.State.Emergency = emergency || isEmergency(o.row)
+	return func() { o.row, o.State.Emergency = outer, emergency }
 }
 
 // rowOf returns the row of pending.Table for a run.

@@ -244,7 +244,7 @@ func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
 
 func TestFailedUploadNamesTheLocalSnapshot(t *testing.T) {
 	o, _, _ := living(t)
-	o.Copies = refusing{}
+	o.Copies, o.State.Sealed.Unencrypted = refusing{}, true
 	_, err := o.Backup(t.Context(), nil)
 	local, _ := backup.List(o.State)
 	if !errors.Is(err, errNo) || len(local) != 1 || !strings.Contains(err.Error(), "; the snapshot was saved locally as "+local[0].Path) {

@@ -64,6 +64,9 @@ func (d *Dir) BackupPath(name string) (string, error) {
 const PackedSuffix = ".state.age"
 
 func (d *Dir) packBeside(name string, newer *pki.Secrets) error {
+	if d.Sealed.Exposure("", nil) != nil { // The snapshot is worth keeping without the keys.
+		return nil
+	}
 	sealed, err := d.pack(newer)
 	if err != nil || sealed == nil {
 		return err

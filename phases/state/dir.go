@@ -52,6 +52,8 @@ type Dir struct {
 	URL string
 	// Sealed encrypts the secrets. The zero value leaves them plain.
 	Sealed Sealed
+	// Emergency is set for a restore, a recovery, a repair or a revocation. It may update unencrypted keys that a bucket already has.
+	Emergency bool
 
 	path    string
 	decided map[string]string // versions of files by name, empty for one that is not there; see decide

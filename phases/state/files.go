@@ -27,6 +27,11 @@ func (d *Dir) write(name string, data []byte) error {
 		return err
 	}
 	if d.shares(name) {
+		if name == secretsName {
+			if err := d.refusePlainKeys(found); err != nil {
+				return err
+			}
+		}
 		version, err := d.Shared.Write(name, data, d.decided[name])
 		if err != nil {
 			return err

@@ -27,6 +27,9 @@ type Migration struct {
 // Run copies the state, verifies the copy and deletes the source. It resumes an interrupted migration, and reports whether
 // there was anything to do.
 func (m Migration) Run(ctx context.Context) (bool, error) {
+	if err := m.From.recordLeak(); err != nil {
+		return false, err
+	}
 	source, err := m.From.contents()
 	if err != nil {
 		return false, err
@@ -299,7 +302,7 @@ func (d *Dir) keysName() string {
 // storedKeys returns keys in the form that the spec asks for. It fails if this machine could not decrypt the result.
 func (d *Dir) storedKeys(keys []byte) ([]byte, error) {
 	if !d.Sealed.on() {
-		return keys, nil
+		return keys, d.Exposure().Err()
 	}
 	sealed, err := d.Sealed.seal(keys)
 	if err != nil {

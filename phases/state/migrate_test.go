@@ -76,7 +76,7 @@ func (s *memoryStore) List(prefix string) ([]string, error) {
 func in(d *Dir, s *memoryStore) *Dir {
 	d = d.Local()
 	if s != nil {
-		d.Shared, d.URL = s, s.String()
+		d.Shared, d.URL, d.Sealed.Unencrypted = s, s.String(), true
 	}
 	return d
 }

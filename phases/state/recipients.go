@@ -36,11 +36,7 @@ func (d *Dir) Recipients() (out Recipients, err error) {
 		if err != nil {
 			return out, err
 		}
-		for line := range strings.Lines(string(list)) {
-			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-				out.Stored = append(out.Stored, line)
-			}
-		}
+		out.Stored = parseRecipients(list)
 	}
 	out.WasPlain = out.WasPlain && !encrypted && d.borrowed == nil
 	out.Added, out.Decrypts = missingKeys(d.Sealed.Names, out.Stored), encrypted && !d.Sealed.on()
@@ -48,6 +44,16 @@ func (d *Dir) Recipients() (out Recipients, err error) {
 		out.Removed = missingKeys(out.Stored, d.Sealed.Names)
 	}
 	return out, nil
+}
+
+// parseRecipients returns the recipients in the content of readersName.
+func parseRecipients(list []byte) (out []string) {
+	for line := range strings.Lines(string(list)) {
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			out = append(out, line)
+		}
+	}
+	return out
 }
 
 // missingKeys returns the recipients whose key is not among others.

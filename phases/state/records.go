@@ -42,7 +42,7 @@ type Identity struct {
 	// Uncleaned lists the removed hosts that were unreachable. An empty list is stored, because the admission policy for
 	// these hosts stays once it exists: a run updates objects before it starts nodes, but deletes them only at its end.
 	Uncleaned []inventory.Host `json:"uncleanedHosts,omitzero"`
-	// Leaked lists the credentials whose revocation has started and not finished, as --leaked names them.
+	// Leaked lists the credentials whose revocation is due or has started, and has not finished, as --leaked names them.
 	Leaked []string `json:"leaked,omitempty"`
 }
 
@@ -74,7 +74,8 @@ func (d *Dir) Identity() (Identity, bool, error) {
 	if !ok {
 		return Identity{}, false, err
 	}
-	return id, true, nil
+	id, err = d.withLeak(id)
+	return id, err == nil, err
 }
 
 // SaveIdentity stores the identity; it returns when it is safe on disk.

@@ -121,6 +121,9 @@ func (d *Dir) SaveSecrets(s *pki.Secrets) error {
 		name, save, others = sealedName, d.saveSealed, []string{secretsName}
 	}
 	_, found, err := d.read(name)
+	if err == nil {
+		err = d.recordLeak()
+	}
 	if err != nil {
 		return err
 	}
@@ -203,6 +206,8 @@ type Sealed struct {
 	// Identities gives the private keys that can open the secrets. It is called when there is
 	// something to open. An error that has a remedy is told as it is. nil: there are none.
 	Identities func() ([]age.Identity, error)
+	// Unencrypted allows keys and snapshots in a bucket although there are no recipients.
+	Unencrypted bool
 }
 
 func (s Sealed) on() bool { return len(s.Recipients) > 0 }
@@ -212,6 +217,9 @@ func (s Sealed) readers() []byte { return []byte(strings.Join(s.Names, "\n") + "
 
 // seal encrypts data, as text.
 func (s Sealed) seal(data []byte) ([]byte, error) {
+	if err := s.Exposure("the cluster's keys", nil).Err(); err != nil {
+		return nil, err
+	}
 	var out bytes.Buffer
 	text := armor.NewWriter(&out)
 	w, err := age.Encrypt(text, s.Recipients...)

@@ -2,6 +2,7 @@ package spec
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -48,7 +49,20 @@ func RecipientKey(text string) string {
 	return strings.TrimSpace(text)
 }
 
-// checkRecipients only warns about samples, because released specs contain them.
+// IsPublishedRecipient reports whether a recipient is the published test key.
+func IsPublishedRecipient(text string) bool { return RecipientKey(text) == PublishedRecipient }
+
+// IsOwnRecipient reports whether a recipient is neither of the sample keys.
+func IsOwnRecipient(text string) bool {
+	return !IsPublishedRecipient(text) && RecipientKey(text) != SampleRecipient
+}
+
+// SafeRecipients returns the recipients without the published test key.
+func (s State) SafeRecipients() []string {
+	return slices.DeleteFunc(slices.Clone(s.AgeRecipients), IsPublishedRecipient)
+}
+
+// checkRecipients only warns about samples, because a restore and a revocation must work with a spec that has them.
 func (v *validator) checkRecipients() {
 	const replace = "use a public key from age-keygen (age1...), or a line of an SSH .pub file"
 	for i, text := range v.c.Spec.State.AgeRecipients {
@@ -58,8 +72,8 @@ func (v *validator) checkRecipients() {
 			v.warn(path, "is a placeholder, so no command can use this spec", replace)
 		case err != nil:
 			v.add(path, "is not a valid age recipient: "+strings.TrimPrefix(err.Error(), "error at line 1: "), replace)
-		case RecipientKey(text) == PublishedRecipient:
-			v.warn(path, "is a test key whose private key is published, so anyone can decrypt the state and the backups", replace)
+		case IsPublishedRecipient(text):
+			v.warn(path, "is a test key whose private key is published, so clusterctl encrypts nothing for it", replace)
 		case RecipientKey(text) == SampleRecipient:
 			v.warn(path, "is the sample key of age's documentation, whose private key you do not have", replace)
 		}

@@ -437,7 +437,7 @@ type State struct {
 	AgeRecipients []string `json:"ageRecipients,omitempty" omitted:"store the keys unencrypted"`
 	// Store the state in an S3-compatible bucket, to share it between operators and CI jobs.
 	S3 *Bucket `json:"s3,omitempty"`
-	// Allow a new cluster's keys to be stored in the bucket unencrypted, and a run with --yes to remove the encryption. Read access to the state then gives full control of the cluster.
+	// Allow unencrypted keys in state.s3 and unencrypted snapshots in etcd.backupBucket, and allow a run with --yes to remove the encryption. Read access to the state then gives full control of the cluster.
 	Unencrypted bool `json:"unencrypted,omitempty"`
 }
 

@@ -144,6 +144,8 @@ func TestStateMigrateFollowsTheGuide(t *testing.T) {
 
 	clone.edit("")
 	clone.expect("up SPEC --yes", exitUsage, "clusterctl state migrate SPEC")
+	clone.expect("state migrate SPEC", exitUsage, "restore spec.state.ageRecipients, or set spec.state.unencrypted: true")
+	clone.edit("state: {unencrypted: true}")
 	clone.expect("state migrate SPEC", 0, "from s3://states/second/")
 	sameKeys(clone)
 }

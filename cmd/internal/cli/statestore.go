@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -33,7 +34,12 @@ func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state
 	d := state.Open(c.File, c.Metadata.Name)
 	d.Events = view.Notes(o.streams.Err, o.format)
 	d.Sealed.Identities = sync.OnceValues(o.identities) // A key with a passphrase prompts once.
+	d.Sealed.Unencrypted = c.Spec.State.Unencrypted
+	hasOwn := slices.ContainsFunc(c.Spec.State.AgeRecipients, spec.IsOwnRecipient)
 	for i, text := range c.Spec.State.AgeRecipients {
+		if hasOwn && spec.IsPublishedRecipient(text) { // Without another recipient, the state opens but refuses to encrypt.
+			continue
+		}
 		r, err := spec.ParseAgeRecipient(text)
 		if err != nil {
 			return nil, remedy.Refuse("%s: spec.state.ageRecipients[%d] %v; %s", c.Origin("spec.state.ageRecipients"), i, err,

@@ -112,22 +112,13 @@ func TestSampleRecipientsProtectNoCluster(t *testing.T) {
 		s.encryptFor(mine, spec.SampleRecipient)
 		s.exits(0, "up --yes", "remove that key from spec.state.ageRecipients")
 		s.encryptFor(mine, published)
-		for _, command := range []string{"up --yes", "etcd backup", "certs rotate --certificates-only --yes"} {
-			s.exits(3, command, "private key is published")
+		s.exits(0, "up --yes", "clusterctl encrypts nothing for it")
+		for _, command := range []string{"etcd backup", "certs rotate --certificates-only --yes"} {
+			s.exits(0, command)
 		}
-
-		// An earlier release accepted the key.
-		must(t, os.WriteFile(s.stateFile("recipients.txt"), []byte(mine+"\n"+spec.PublishedRecipient+" jo@desk\n"), 0o600))
-		const steps = "remove that key from spec.state.ageRecipients; then replace the cluster's keys: clusterctl certs revoke cluster.yaml --leaked state; " +
-			"then take a new backup: clusterctl etcd backup cluster.yaml; then delete the older backups, and change the credentials in your Secrets"
-		for _, command := range []string{"plan --detailed-exitcode", "doctor", "up --yes"} {
-			s.exits(0, command, steps)
-		}
-		s.encryptFor(mine)
-		s.exits(0, "certs revoke --leaked state --yes")
-		if r := s.exits(0, "plan --detailed-exitcode"); strings.Contains(r.Stderr, "published") {
-			t.Errorf("the warning remains:\n%s", r.Stderr)
-		}
+		s.requireNoSSHRecipient("secrets.age")
+		s.requireNoSSHRecipient("backups/*.age")
+		s.exits(0, "status")
 	})
 }
 

@@ -32,7 +32,7 @@ func open(t *testing.T, p Place) *Store {
 // dev is the state of a cluster as one machine sees it.
 func dev(t *testing.T, p Place) *state.Dir {
 	d := state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
-	d.Shared = open(t, p)
+	d.Shared, d.Sealed.Unencrypted = open(t, p), true
 	return d
 }
 

@@ -23,7 +23,7 @@ func TestStateAndHistoryAreWrittenAfterASignal(t *testing.T) {
 	store, err := Open(ctx, place)
 	must(t, err)
 	d := dev(t, place)
-	store.Grace, d.Shared = time.Minute, store
+	store.Grace, d.Shared, d.Sealed.Unencrypted = time.Minute, store, true
 	journal, err := d.Journal()
 	must(t, err)
 	lastRun := func() state.Run {
