@@ -14,6 +14,7 @@ import (
 
 	"clusterctl/cmd/internal/cli"
 	"clusterctl/cmd/internal/view"
+	"clusterctl/components/addon/source"
 	"clusterctl/phases/isolation"
 )
 
@@ -21,6 +22,9 @@ func main() {
 	abortOnCrash()
 	if os.Args[0] == isolation.SupervisorName {
 		os.Exit(isolation.Supervise(os.Stdin, os.Stdout))
+	}
+	if os.Args[0] == source.KustomizerName {
+		os.Exit(source.Kustomize(os.Args[1:], os.Stdout))
 	}
 	serveLocalPower(context.Background())
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler))       // Kubernetes' clients return what goes wrong, and log it beside

@@ -1,18 +1,18 @@
 package source
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"sigs.k8s.io/kustomize/api/konfig"
-	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
-	"sigs.k8s.io/kustomize/kyaml/openapi"
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/provision/remedy"
@@ -23,30 +23,33 @@ func isKustomization(name string) bool {
 	return slices.Contains(konfig.RecognizedKustomizationFileNames(), name)
 }
 
-// kustomizing is held while kustomize works: it has one schema for all, and a kustomization may bring another.
-var kustomizing sync.Mutex
-
-// kustomized returns what the kustomization in a folder gives. It may use what is on this machine, and run no program.
+// kustomized returns the objects of the kustomization in a directory. It runs this binary as KustomizerName, with an
+// empty environment, because kustomize has no option that keeps it from running Git or sending HTTP requests.
 func kustomized(dir string) ([]object, error) {
-	kustomizing.Lock()
-	defer kustomizing.Unlock()
-	if openapi.GetSchemaVersion() != openapi.DefaultOpenAPI {
-		openapi.ResetOpenAPI() // it is that of another kustomization
-	}
-	disk := &disk{FileSystem: filesys.MakeFsOnDisk()}
-	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(disk, dir)
-	if disk.refusal != nil {
-		return nil, disk.refusal
-	}
+	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
+		return nil, fmt.Errorf("cannot start kustomize: %w", err)
+	}
+	child := &exec.Cmd{Path: self, Args: []string{KustomizerName, kustomizerFlag, dir}, Env: []string{}}
+	text, err := child.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		reason, _, _ := strings.Cut(string(exit.Stderr), "\n")
+		return nil, fmt.Errorf("%s: kustomize ended with %w: %s", dir, err, reason)
+	}
+	var built kustomizerResult
+	if err == nil {
+		err = json.Unmarshal(text, &built)
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: cannot run kustomize: %w", dir, err)
+	case built.NotLocal != "":
+		return nil, remedy.With(fmt.Errorf("%s %w", built.NotLocal, errNotLocal), "correct the path, or download the resource and reference the local copy")
+	case built.Error != "":
+		return nil, fmt.Errorf("%s: %s", dir, built.Error)
 	}
 	var out []object
-	for _, o := range built.Resources() {
-		text, err := o.MarshalJSON()
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", dir, err)
-		}
+	for _, text := range built.Objects {
 		if out, err = collect(out, object{at: dir}, text); err != nil {
 			return nil, err
 		}
@@ -56,11 +59,11 @@ func kustomized(dir string) ([]object, error) {
 
 var errNotLocal = errors.New("does not exist on this machine, and clusterctl does not fetch remote resources")
 
-// disk is that of this machine. A kustomization that names something else cannot be read from it: kustomize would
-// fetch whatever is there on that day, with git or over HTTP.
+// disk is the file system that kustomize reads. It finds the sources that a kustomization names and this machine lacks,
+// for a clearer error than kustomize's. It is not what keeps kustomize from fetching them; see confine.
 type disk struct {
 	filesys.FileSystem
-	refusal error // kustomize does not return it
+	notLocal string // the kustomization and its missing source
 }
 
 func (d *disk) ReadFile(path string) ([]byte, error) {
@@ -73,9 +76,8 @@ func (d *disk) ReadFile(path string) ([]byte, error) {
 		if strings.Contains(name, "\n") || d.Exists(spec.JoinPath(filepath.Dir(path), name)) {
 			continue // it is written out, or a file
 		}
-		d.refusal = remedy.With(fmt.Errorf("%s: %s %w", path, name, errNotLocal),
-			"correct the path, or download the resource and reference the local copy")
-		return nil, d.refusal
+		d.notLocal = path + ": " + name
+		return nil, errNotLocal
 	}
 	return text, nil
 }
