@@ -38,10 +38,41 @@ func lacksCommit(ctx context.Context, file, commit string) bool {
 	return err != nil
 }
 
-// gitBeside runs Git in the directory of a file.
+// gitBeside runs Git in the directory of a file. Git must not search for the repository from there: committed files can
+// look like a Git directory, whose configuration names programs. Git therefore starts at the root of the checkout.
 func gitBeside(ctx context.Context, file string, args ...string) (string, error) {
-	out, err := exec.CommandContext(ctx, "git", append([]string{"--no-optional-locks", "-C", filepath.Dir(file)}, args...)...).Output()
+	root, err := checkoutRoot(filepath.Dir(file))
+	if err != nil {
+		return "", err
+	}
+	options := []string{"--no-optional-locks", "-c", "safe.bareRepository=explicit", "-C"}
+	gitDir, err := exec.CommandContext(ctx, "git", slices.Concat(options, []string{root, "rev-parse", "--absolute-git-dir"})...).Output()
+	if err != nil { // Unlike --git-dir, this call also checks who owns the repository.
+		return "", err
+	}
+	options = append(options, filepath.Dir(file), "--git-dir", strings.TrimSuffix(string(gitDir), "\n"), "--work-tree", root)
+	out, err := exec.CommandContext(ctx, "git", append(options, args...)...).Output()
 	return strings.TrimSpace(string(out)), err
+}
+
+// checkoutRoot returns the nearest directory at or above dir that contains .git, a name that Git never checks out.
+// With a trusted checkout, the search starts at the working directory, because all files below it are under review.
+func checkoutRoot(dir string) (string, error) {
+	if os.Getenv(trustedCheckoutVariable) != "" {
+		dir = "."
+	}
+	dir, err := filepath.Abs(dir)
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
+	if err != nil {
+		return "", err
+	}
+	for ; ; dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil || dir == filepath.Dir(dir) {
+			return dir, err
+		}
+	}
 }
 
 // actor returns the person behind a CI job or sudo, if there is one.
