@@ -147,9 +147,6 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if err != nil {
 		return Prepared{}, err
 	}
-	if src.State.Unpacked() {
-		before.Hosts, id.Uncleaned = withHostKeyChecks(before.Hosts, src.Inventory), withHostKeyChecks(id.Uncleaned, src.Inventory)
-	}
 	cloud, err := cloudObjects(src.Spec)
 	if err != nil {
 		return Prepared{}, err

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"clusterctl/provision"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/file"
 	"clusterctl/provision/host/sshkey"
@@ -19,7 +20,7 @@ import (
 )
 
 func (p *Provider) sshDir() string         { return filepath.Join(p.opts.StateDir, "ssh") }
-func (p *Provider) knownHostsPath() string { return filepath.Join(p.sshDir(), "known_hosts") }
+func (p *Provider) knownHostsPath() string { return provision.KnownHostsPath(p.opts.StateDir) }
 
 // login says how the hosts are logged in to.
 func (p *Provider) login(s *spec.Cluster) layout.Login {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"clusterctl/provision"
 	"clusterctl/provision/file"
 	"clusterctl/provision/host/sshkey"
 	"clusterctl/provision/inventory"
@@ -121,7 +122,7 @@ type hostKeyPair struct {
 
 func (p *Provider) sshDir() string         { return filepath.Join(p.opts.StateDir, "ssh") }
 func (p *Provider) loginKeyPath() string   { return filepath.Join(p.sshDir(), "id_ed25519") }
-func (p *Provider) knownHostsPath() string { return filepath.Join(p.sshDir(), "known_hosts") }
+func (p *Provider) knownHostsPath() string { return provision.KnownHostsPath(p.opts.StateDir) }
 func (p *Provider) hostKeyPath(host string) string {
 	return filepath.Join(p.sshDir(), "host-keys", host)
 }

@@ -136,7 +136,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	}
 	fleet := o.network(c)
 	s := &session{o, &operation.Operation{
-		Spec: c, State: dir, Login: o.near(c, fleet.Open), LastDrop: fleet.LastDrop, Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
+		Spec: c, State: dir, Login: o.near(c, openAsSpecified(c, dir, fleet.Open)), LastDrop: fleet.LastDrop, Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
 		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: fleet.DialContext, Getenv: os.Getenv,
 		SkipChecks: o.skipChecks, Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel, Deadline: o.deadline.Deadline,
 		LacksCommit: func(commit string) bool { return lacksCommit(o.ctx, c.File, commit) },

@@ -94,7 +94,8 @@ func sudoRefusal(user string, askedAgain bool, stderr []byte) error {
 	case bytes.Contains(stderr, []byte("password is required")),
 		bytes.Contains(stderr, []byte("interactive authentication is required")): // sudo-rs (src/common/error.rs)
 		return &privilegeError{reason: "sudo needs a password",
-			next: remedy.Textf("set the host's sudoPassword to true in the spec and export CLUSTERCTL_SUDO_PASSWORD; or add this line to sudoers: %s ALL=(ALL) NOPASSWD: ALL", user)}
+			next: remedy.Textf("set the host's sudoPassword to true in the spec and export CLUSTERCTL_SUDO_PASSWORD; or add this line to sudoers: %s ALL=(ALL) NOPASSWD: ALL; "+
+				"for a host that has left the spec, set spec.provider.ssh.sudoPassword", user)}
 	case said == "":
 		said = "no reason given"
 	}
