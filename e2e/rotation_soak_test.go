@@ -40,8 +40,8 @@ func TestALeakedKubeconfigIsWorthNothing(t *testing.T) {
 		t.Error("the leaked kubeconfig opens the cluster still")
 	}
 	c.CLI(t, "certs", "rotate", c.Spec, "--yes", "--service-account-key").Exits(t, 0)
-	c.CLI(t, "certs", "rotate", c.Spec, "--yes", "--service-account-key", "--drop-former").Exits(t, 3).Says(t, "until")
-	c.CLI(t, "certs", "rotate", c.Spec, "--yes", "--service-account-key", "--drop-former", "--at-once").Exits(t, 0)
+	c.CLI(t, "certs", "rotate", c.Spec, "--yes", "--service-account-key", "--drop-previous").Exits(t, 3).Says(t, "until")
+	c.CLI(t, "certs", "rotate", c.Spec, "--yes", "--service-account-key", "--drop-previous", "--immediate").Exits(t, 0)
 	now := c.Secrets(t)
 	if former.Signer(pki.ClusterCA).Is(now.Signer(pki.ClusterCA).CertPEM) || strings.Count(string(now.Trusted(pki.ClusterCA)), "BEGIN") != 1 ||
 		strings.Count(string(now.ServiceAccount().PublicPEM), "BEGIN") != 1 {

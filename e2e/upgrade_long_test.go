@@ -129,7 +129,7 @@ func upgraded(t *testing.T, c *harness.Cluster, api kubernetes.Interface) {
 func noWayBack(t *testing.T, c *harness.Cluster) {
 	before := c.Processes(t, lifeHosts)
 	for _, args := range [][]string{
-		{"upgrade", c.Spec, "--yes", "--to", harness.FormerVersion}, {"upgrade", "plan", c.Spec, "--to", harness.FormerVersion, "--allow-older-patch"},
+		{"upgrade", c.Spec, "--yes", "--to", harness.FormerVersion}, {"upgrade", "plan", c.Spec, "--to", harness.FormerVersion, "--allow-downgrade"},
 	} {
 		c.CLI(t, args...).Exits(t, 3).Says(t, "older minor version", lifePlanes[0])
 	}

@@ -10,7 +10,6 @@ import (
 	"k8s.io/pod-security-admission/api"
 
 	"clusterctl/components/kubernetes"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
@@ -30,17 +29,7 @@ func Irreplaceable(ctx context.Context, e *engine.Env, planned []engine.Planned)
 	if !moves && !changes {
 		return nil
 	}
-	return inadmissible(ctx, e, mustMovePods(e.Cluster, planned))
-}
-
-// mustMovePods reports whether a plan evicts pods, apart from the optional drains, which leave inadmissible pods in place.
-func mustMovePods(c *cluster.Model, planned []engine.Planned) bool {
-	for s := range engine.Each(planned) {
-		if h, _ := c.Inventory.Get(s.Key.Host); s.Verb == plan.Drain && !c.DrainMayFail(h) {
-			return true
-		}
-	}
-	return len(Evacuated(planned)) > 0
+	return inadmissible(ctx, e, moves)
 }
 
 // podSecurity covers the evictions of a plan and those of a rolling reboot.

@@ -205,7 +205,7 @@ func TestPodsThatTheAPIWouldNotTakeAgainAreNamed(t *testing.T) {
 		"the level is raised":          {"restricted", "shop", "ReplicaSet", false, []plan.Step{stricter}, finding.SeverityWarning, path + "baseline"},
 		"and nodes are drained":        {"restricted", "shop", "ReplicaSet", false, []plan.Step{stricter, drains, restarts}, finding.SeverityError, path + "baseline"},
 		"it was raised before":         {"baseline", "shop", "ReplicaSet", true, []plan.Step{drains, restarts}, finding.SeverityError, path + "privileged"},
-		"the drain is optional":        {"baseline", "shop", "ReplicaSet", true, []plan.Step{{Key: resource.Key{Host: "cp-1"}, Verb: plan.Drain}, restarts}, finding.SeverityWarning, path + "privileged"},
+		"a control plane is drained":   {"baseline", "shop", "ReplicaSet", true, []plan.Step{{Key: resource.Key{Host: "cp-1"}, Verb: plan.Drain}, restarts}, finding.SeverityError, path + "privileged"},
 		"a drain does not end the pod": {"baseline", "shop", "DaemonSet", true, []plan.Step{drains, restarts}, finding.SeverityWarning, path + "privileged"},
 		"the pod complies":             {"baseline", "shop", "ReplicaSet", false, []plan.Step{stricter, drains, restarts}, "", ""},
 		"its namespace has a level":    {"restricted", "own", "ReplicaSet", true, []plan.Step{stricter, drains, restarts}, "", ""},

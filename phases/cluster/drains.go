@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/kubernetes"
-	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/inventory"
@@ -29,13 +28,6 @@ func Undrained(c *Model) []string {
 		}
 	}
 	return out
-}
-
-// DrainMayFail reports whether the run continues if pods block the drain that Drains asks for. Releases before format 8
-// drained only workers, and only onto other workers. An upgrade that passed with them must still pass.
-func (c *Model) DrainMayFail(h inventory.Host) bool {
-	isWorker := func(h inventory.Host) bool { return h.Role == inventory.Worker }
-	return !c.Format.CreatedSince(release.Format8) && !c.Spec.SetsStuckBudget && (!isWorker(h) || c.refugeAmong(h.Name, isWorker) != RefugeAvailable)
 }
 
 // needsDrain treats all control planes alike, because the pods of a drained one can move to another during the run.

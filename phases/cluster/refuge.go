@@ -16,17 +16,10 @@ const (
 func (c *Model) Refuge(host string) Refuge {
 	self, _ := c.Inventory.Get(host)
 	planes := *c.Spec.Spec.ControlPlane.Schedulable || self.Role == inventory.ControlPlane // The pods of a control plane tolerate its taint.
-	return c.refugeAmong(host, func(h inventory.Host) bool {
-		return h.Role == inventory.Worker || planes && h.Role == inventory.ControlPlane
-	})
-}
-
-// refugeAmong copies no list, because a plan calls it for each node.
-func (c *Model) refugeAmong(host string, candidate func(inventory.Host) bool) Refuge {
 	best := NoRefuge
 	for _, h := range c.Inventory.Hosts {
 		switch s := c.Hosts[h.Name]; {
-		case h.Name == host || !candidate(h):
+		case h.Name == host || h.Role != inventory.Worker && (!planes || h.Role != inventory.ControlPlane):
 		case s.Reach == Absent && c.Replace.Host != "": // The provider creates it only after the replaced host is drained.
 			best = RefugeUnavailable
 		case !s.Unschedulable && (s.Reach == Standby || s.Scope != Excluded):

@@ -40,7 +40,6 @@ type Node struct {
 type Guard struct {
 	API     func() *kube.Client // the run's current client
 	Spec    *spec.Cluster
-	Strict  bool     // stop the run if workloads do not recover in time, instead of warning
 	Skip    []string // names of checks to skip, and spec.WorkloadsCheck to skip the wait for workloads
 	Command Command
 	Events  event.Sink

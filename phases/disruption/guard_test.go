@@ -99,7 +99,7 @@ func (c *tenants) Emit(e event.Event) {
 func (c *tenants) guard(skip ...string) *Guard {
 	s := &spec.Cluster{}
 	s.Spec.UpgradePolicy = c.policy
-	return &Guard{API: func() *kube.Client { return &kube.Client{Interface: c.api} }, Spec: s, Strict: true, Skip: skip, Events: c,
+	return &Guard{API: func() *kube.Client { return &kube.Client{Interface: c.api} }, Spec: s, Skip: skip, Events: c,
 		Command: func(_ context.Context, node string, argv []string) ([]byte, error) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -206,13 +206,6 @@ func TestWorkloadTimeoutStopsTheRunAndTheNextOneResumes(t *testing.T) {
 func TestWorkloadTimeoutCanBeOverridden(t *testing.T) {
 	inBubble(t, func(c *tenants) {
 		c.run("StatefulSet", "db", "w1", "w2", "w3")
-		lenient := c.guard()
-		lenient.Strict = false
-		c.must(c.drain(lenient, "w1"))
-		c.set("db-w1", false, "second")
-		c.takes(10*time.Minute, func() error { return c.end(lenient, "w1") })
-		c.fails(errors.New(strings.Join(c.warnings, "\n")), "StatefulSet shop/db has 2 of 3", "; to stop the rollout in this case, set spec.upgradePolicy.workloadTimeout")
-
 		skipping := c.guard(spec.WorkloadsCheck)
 		c.must(c.drain(skipping, "w2"))
 		c.set("db-w2", false, "second")

@@ -12,7 +12,6 @@ import (
 
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
-	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -130,12 +129,7 @@ func (g *Guard) awaitWorkloads(ctx context.Context, phase, name string, r *recor
 			err = fmt.Errorf("%w; %s", err, warning)
 		}
 	}
-	if g.Strict {
-		return remedy.With(err, "fix the workload or raise spec.upgradePolicy.workloadTimeout, then run the same command again; to continue without the workload, add --skip-check workloads")
-	}
-	g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Text: "continuing although a workload has not recovered",
-		Err: remedy.With(err, "to stop the rollout in this case, set spec.upgradePolicy.workloadTimeout")})
-	return nil
+	return remedy.With(err, "fix the workload or raise spec.upgradePolicy.workloadTimeout, then run the same command again; to continue without the workload, add --skip-check workloads")
 }
 
 // recovered returns a check that each workload of a record has its ready replicas back.

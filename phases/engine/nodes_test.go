@@ -74,7 +74,7 @@ func newTaintedPool(t *testing.T) *taintedPool {
 
 func (api *taintedPool) taint(t *testing.T, s *phasetest.Stage) error {
 	s.Env.Kube = &kube.Client{Interface: api}
-	s.Env.Guard = &disruption.Guard{API: func() *kube.Client { return s.Env.Kube }, Spec: s.Env.Cluster.Spec, Strict: true, Events: s}
+	s.Env.Guard = &disruption.Guard{API: func() *kube.Client { return s.Env.Kube }, Spec: s.Env.Cluster.Spec, Events: s}
 	wave, facts := engine.Wave{}, resource.Facts{}
 	for i := range 3 {
 		n := resource.Node{Host: fmt.Sprint("w", i+1), Taints: []corev1.Taint{{Key: "dedicated", Effect: corev1.TaintEffectNoExecute}}}

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"clusterctl/phases/access"
 	"clusterctl/phases/disruption"
 	"clusterctl/phases/drain"
@@ -20,7 +18,6 @@ import (
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/remedy"
 )
 
 // Action names a part of the node procedure in the output and in the journal.
@@ -43,8 +40,6 @@ type Disruption struct {
 	AffectsPods bool               // the run's Guard must admit the node
 	Drain       *drain.Options
 	Leaves      bool // the node is drained for good
-
-	DrainMayFail bool // pods that block the drain cause only a warning, and those that could not be recreated stay
 
 	Steps  []plan.Step
 	Undo   Undo                        // of the steps
@@ -180,21 +175,7 @@ func (p *procedure) drain(ctx context.Context) error {
 				return err
 			}
 		}
-		if p.DrainMayFail {
-			admission, err := p.PodSecurity(ctx)
-			if err != nil {
-				return access.At(name, fmt.Errorf("cannot drain the node: %w", err))
-			}
-			o.Only = func(pod *corev1.Pod) bool {
-				return !kube.DaemonPod(pod) && admission.Violation(pod, admission.Level) == ""
-			}
-		}
 		err := drain.Node(ctx, p.Kube, name, o, p.Events)
-		if stuck, ok := errors.AsType[*drain.StuckError](err); ok && p.DrainMayFail && ctx.Err() == nil {
-			p.Events.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: p.Phase, Host: name, Text: "the kubelet restarts although pods have blocked the drain",
-				Err: remedy.With(stuck, "to stop the rollout in this case, set spec.upgradePolicy.stuckBudget: stop")})
-			return nil
-		}
 		if err != nil {
 			others := `"delete"`
 			if len(p.Steps) > 0 && p.Reboot == nil {

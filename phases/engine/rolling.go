@@ -100,13 +100,13 @@ func (r Rollout) addStep(d *Disruption, s plan.Step) {
 	switch {
 	case s.Verb == plan.Drain:
 		d.Drain, d.Titles[Drain] = new(r.drainOptions(r.Phase)), s.Describe()
-		d.Drain.Ignore, d.DrainMayFail = stoppingDNSPod, r.Cluster.DrainMayFail(d.Host)
+		d.Drain.Ignore = stoppingDNSPod
 	case s.Key.Kind == resource.KindSchedule:
 		d.Uncordon, d.Titles[Uncordon] = true, s.Describe()
 	case s.Key.Kind == resource.KindReboot:
 		d.Reboot, d.Titles[Reboot], d.AffectsPods = &Boot{Timeout: BootTimeout, Needed: settingsNeedReboot}, s.Describe(), d.Host.Role != inventory.Etcd
 		if d.AffectsPods && !r.Cluster.OnlySchedulable(d.Host.Name) {
-			d.Drain, d.DrainMayFail, d.Uncordon = new(r.Evacuation(r.Phase)), false, true
+			d.Drain, d.Uncordon = new(r.Evacuation(r.Phase)), true
 		}
 	default:
 		d.Steps = append(d.Steps, s)

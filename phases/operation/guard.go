@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/components/release"
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/disruption"
@@ -32,7 +31,6 @@ type Tunnel func(ctx context.Context, dial func(context.Context) (net.Conn, erro
 func (o *Operation) guard(clients *access.Clients, to event.Sink) *disruption.Guard {
 	return &disruption.Guard{
 		API: func() *kube.Client { return clients.Kube }, Spec: o.Spec, Skip: o.SkipChecks, Events: to,
-		Strict: o.Spec.Spec.UpgradePolicy.WorkloadTimeout != "" || clients.Cluster.Format.CreatedSince(release.Format3),
 		Lost: func(node string) bool {
 			return slices.ContainsFunc(clients.Cluster.Leaving, func(l cluster.Leaver) bool { return l.Away && l.Host.Name == node })
 		},

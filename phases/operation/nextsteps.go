@@ -3,7 +3,6 @@ package operation
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/components/resource"
@@ -12,7 +11,6 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
-	"clusterctl/phases/status"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"
 )
@@ -29,13 +27,7 @@ func (o *Operation) checkup(ctx context.Context, v View, e *engine.Env, unattend
 		in.Namespaces = namespacesOnFaultyHosts(ctx, e, found)
 	}
 	d := advice.Diagnose(in)
-	steps := advice.Steps(in, d)
-	for i, f := range d.Findings {
-		if strings.HasPrefix(f.Code, status.CrashCode) || slices.Contains([]string{status.FaultyCode, "unlisted-nodes", advice.UnfinishedRun}, f.Code) {
-			d.Findings[i].Code = "" // Scripts know these findings by the code "status".
-		}
-	}
-	return Checkup{View: v, Unattended: unattended, Diagnosis: d, NextSteps: steps}
+	return Checkup{View: v, Unattended: unattended, Diagnosis: d, NextSteps: advice.Steps(in, d)}
 }
 
 // specApplied reports whether the last run of up or upgrade had the same spec. It is true if the recent history has none.

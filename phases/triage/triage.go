@@ -102,7 +102,7 @@ const (
 	kubelet     = "kubelet"
 	podNetwork  = "pod network"
 	policies    = "network policy"
-	proxy       = "service proxy"
+	proxy       = "kube-proxy"
 	dns         = "cluster DNS"
 	ingress     = "ingress controller"
 )

@@ -12,7 +12,7 @@ import (
 const autoscalerConfig = "etc/kubernetes/autoscaler.json"
 
 // hasToken reports whether a request has the password of the endpoint in a host's configuration. The source address alone
-// proves too little, because the host's pods are masqueraded to it. An earlier release wrote no password.
+// proves too little, because the host's pods are masqueraded to it.
 func (d disk) hasToken(r *http.Request) bool {
 	f, err := os.OpenInRoot(d.path("upper"), autoscalerConfig)
 	if err != nil {
@@ -29,5 +29,5 @@ func (d disk) hasToken(r *http.Request) bool {
 	}
 	want, _ := endpoint.User.Password()
 	_, have, _ := r.BasicAuth()
-	return want == "" || subtle.ConstantTimeCompare([]byte(have), []byte(want)) == 1
+	return want != "" && subtle.ConstantTimeCompare([]byte(have), []byte(want)) == 1
 }

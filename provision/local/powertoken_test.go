@@ -18,7 +18,7 @@ func TestPowerServiceRequiresTheAutoscalersToken(t *testing.T) {
 		{withToken, "right", true},
 		{withToken, "wrong", false},
 		{withToken, "", false},
-		{`{"local": {"endpoint": "http://192.0.2.1:10246"}}`, "", true}, // of an earlier release
+		{`{"local": {"endpoint": "http://192.0.2.1:10246"}}`, "", false},
 		{`{}`, "", false},
 		{``, "", false},
 	} {

@@ -26,7 +26,6 @@ func (c *Cluster) setDefaults() {
 	if c.Spec.Provider.Local != nil { // a container cannot disable the machine's swap
 		c.Spec.Host.Swap = cmp.Or(c.Spec.Host.Swap, "allow")
 	}
-	c.SetsStuckBudget = c.Spec.UpgradePolicy.StuckBudget != ""
 	setTagDefaults(reflect.ValueOf(c).Elem())
 	c.setAutoscalingDefaults()
 	n := &c.Spec.Network

@@ -70,9 +70,6 @@ func TestHelpStartsWithTheDailyCommands(t *testing.T) {
 	if got := strings.Join(first, " "); got != "plan up status doctor kubectl" {
 		t.Errorf("the help starts with %s:\n%s", got, out)
 	}
-	if _, out := printed(t, "certs rotate --help"); strings.Contains(out, "--at-once") || !strings.Contains(out, "--immediate") {
-		t.Errorf("the help must list flags without their aliases: %s", out)
-	}
 	expectPrinted(t, exitDone, map[string]string{"__complete spec init --provider v": "vsphere"})
 }
 

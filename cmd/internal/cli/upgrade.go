@@ -132,7 +132,6 @@ func (f *upgradeFlags) add(cmd *cobra.Command) {
 	flags.BoolVar(&f.chain, "chain", false, "upgrade through multiple minor versions in sequence")
 	flags.BoolVar(&f.prerelease, "allow-prerelease", false, "allow an alpha, beta or release candidate version")
 	flags.BoolVar(&f.older, "allow-downgrade", false, "allow a patch downgrade")
-	addFlagAlias(cmd, "allow-downgrade", "allow-older-patch")
 }
 
 // upgrade goes to the wanted version, over the versions between when it may.
@@ -191,7 +190,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 		c.Spec.UpgradePolicy.DrainTimeout = f.timeout.String()
 	}
 	if f.stuck != "" {
-		c.Spec.UpgradePolicy.StuckBudget, c.SetsStuckBudget = f.stuck, true
+		c.Spec.UpgradePolicy.StuckBudget = f.stuck
 	}
 	if err := f.check(c); err != nil {
 		return nil, err

@@ -188,7 +188,7 @@ func sourceEntries(t *testing.T, source fs.FS) (out []string) {
 		for _, m := range metric.FindAllSubmatch(text, -1) {
 			out = append(out, "metric clusterctl_"+string(m[1]))
 		}
-		for _, m := range exportedExitCode.FindAllSubmatch(text, -1) {
+		if m := exportedExitCode.FindSubmatch(text); m != nil && strings.HasPrefix(name, "phases/") {
 			out = append(out, "exit "+string(m[2])+" "+path.Base(path.Dir(name))+"."+string(m[1]))
 		}
 		if printed.MatchString(name) {

@@ -57,7 +57,7 @@ func (c stoppedRollout) addPod(node string) {
 func (c stoppedRollout) guard() *disruption.Guard {
 	s := &spec.Cluster{}
 	s.Spec.UpgradePolicy.WorkloadTimeout = "10s"
-	return &disruption.Guard{API: func() *kube.Client { return &kube.Client{Interface: c.Clientset} }, Spec: s, Strict: true, Events: event.Discard}
+	return &disruption.Guard{API: func() *kube.Client { return &kube.Client{Interface: c.Clientset} }, Spec: s, Events: event.Discard}
 }
 
 func (c stoppedRollout) records() *corev1.ConfigMap {

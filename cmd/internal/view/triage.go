@@ -52,14 +52,6 @@ func (o Output) triageText(t Triage) string {
 	if t.Component == "" {
 		return b.String() + "\nAll checks passed.\n"
 	}
-	fmt.Fprintf(&b, "\nWhere it fails: %s\n", paint.bold(oneLine(componentName(t.Component))))
+	fmt.Fprintf(&b, "\nWhere it fails: %s\n", paint.bold(oneLine(t.Component)))
 	return b.String() + o.steps("  -> ", string(t.Remedy))
-}
-
-// componentName is the usual name of a component. JSON output keeps the released value.
-func componentName(component string) string {
-	if component == "service proxy" {
-		return "kube-proxy"
-	}
-	return component
 }
