@@ -52,6 +52,11 @@ func TestBackupCopyVariants(t *testing.T) {
 `).Exits(t, 0).Says(t, "findings: 0", "workload-restart: StatefulSet default/database", "workload-restart: DaemonSet default/agent",
 			"workload-restart: Deployment kube-system/coredns", "--tracing-config-file, which names a file")
 	})
+	t.Run("BackupsOfThePreviousEtcdVersionRestore", func(t *testing.T) {
+		c.Shell(t, host, "systemctl start etcd-backup.service && systemctl start etcd-drill.service")
+		c.CLI(t, "etcd", "restore", c.Spec, "--from", host+":latest", "--verify-only").Exits(t, 0).Says(t, "The backup can be restored")
+		c.CLI(t, "etcd", "restore", c.Spec, "--from", host+":latest", "--yes").Exits(t, 0)
+	})
 	t.Run("OffSiteBackupsOpenAfterARotationAndWithoutState", func(t *testing.T) { offSiteBackupsOpen(t, c) })
 	t.Run("BackupsOnHostsOpenWhileTheClusterIsDown", func(t *testing.T) {
 		c.Kubectl(t, "create", "secret", "generic", "plain", "--from-literal=a=b")

@@ -22,33 +22,45 @@ fi
 began=$(date +%s)
 size=$(stat -c %s "$file")
 dir=$(mktemp -d "${TMPDIR:-/var/tmp}/etcd-drill.XXXXXX")
-pid=
-end() { [ -z "$pid" ] || { kill "$pid" && wait "$pid" || :; } 2>/dev/null; remove_tree "$dir"; }
+pid='' client=''
+end() { for p in $client $pid; do { kill "$p" && wait "$p" || :; } 2>/dev/null; done; remove_tree "$dir"; }
 trap end EXIT
 trap 'exit 1' HUP INT PIPE TERM
 free=$(df -kP "$dir" | awk 'NR == 2 { print $4 }')
 [ "$free" -gt $((size / 1024 * 3)) ] || { echo "too little space on the file system of $dir" >&2; exit 1; }
 etcdutl snapshot restore "$file" --data-dir "$dir/data" >"$dir/log" 2>&1 || { tail -n 3 "$dir/log" >&2; exit 1; }
 program=$(readlink -f "$(command -v etcdutl)") # the one file of all three
-"$program" --data-dir "$dir/data" --listen-client-urls "unix://$dir/client" --advertise-client-urls "unix://$dir/client" \
+# etcd 3.6 requires host:port in the advertised URL. Nothing connects to it.
+"$program" --data-dir "$dir/data" --listen-client-urls "unix://$dir/client" --advertise-client-urls unix://localhost:0 \
   --listen-peer-urls "unix://$dir/peer" --quota-backend-bytes $((size * 2 + 1073741824)) >"$dir/log" 2>&1 &
 pid=$!
-ask() { etcdctl --endpoints "unix://$dir/client" --command-timeout 5m "$@"; }
-until ask get health >/dev/null 2>&1; do
-  kill -0 "$pid" 2>/dev/null || { tail -n 3 "$dir/log" >&2; exit 1; }
+# ask writes etcdctl's output to $dir/said. etcdctl would wait for a dead etcd until its timeout, so ask watches the process.
+# That does not work in a subshell, where a dead etcd remains a zombie.
+ask() {
+  etcdctl --endpoints "unix://$dir/client" --command-timeout 5m "$@" >"$dir/said" 2>"$dir/error" &
+  client=$!
+  while kill -0 "$client" 2>/dev/null; do
+    kill -0 "$pid" 2>/dev/null || { tail -n 3 "$dir/log" >&2; echo "the temporary etcd exited during the restore test" >&2; exit 1; }
+    sleep 0.1
+  done
+  wait "$client" && answered=0 || answered=$?
+  client=
+  return $answered
+}
+until ask get health; do
   [ $(($(date +%s) - began)) -lt 1800 ] || { echo "no answer within 30 minutes" >&2; exit 1; }
-  sleep 0.2
 done
-count() { ask get "$1" --prefix --count-only --write-out fields >"$dir/said" && sed -n 's/^"Count" : //p' "$dir/said"; }
-keys=$(count '')
-secrets=$(count /registry/secrets/)
-revision=$(sed -n 's/^"Revision" : //p' "$dir/said")
+get() { ask get "$1" --prefix "$2" --write-out "$3" || { cat "$dir/error" >&2; exit 1; }; }
+field() { sed -n "s/^\"$1\" : //p" "$dir/said"; }
+get '' --count-only fields
+keys=$(field Count)
+get /registry/secrets/ --count-only fields
+secrets=$(field Count) revision=$(field Revision)
 [ "$keys" -gt 0 ] && [ "$revision" ] || { echo "it is empty" >&2; exit 1; }
 # Secrets are encrypted with a key that API servers read, or with a former one, which a restore has them read again. Without
 # the state, it has only the keys in packed states, which the file $3 names. Without $2, clusterctl tries the keys itself.
-: >"$dir/secrets"
-[ -z "${2-}" ] || ask get /registry/secrets/ --prefix --print-value-only >"$dir/secrets"
-for key in $(grep -ao '^k8s:enc:[a-z]*:v[12]:[^:]*:' "$dir/secrets" | cut -d: -f5 | sort -u); do
+[ -z "${2-}" ] || get /registry/secrets/ --print-value-only simple
+for key in $(grep -ao '^k8s:enc:[a-z]*:v[12]:[^:]*:' "$dir/said" | cut -d: -f5 | sort -u); do
   grep -qs "name: $key\$" /etc/kubernetes/encryption.yaml /var/lib/clusterctl/encryption-keys || { echo "no API server has the key $key, which Secrets are encrypted with" >&2; exit 1; }
   [ ! -e "${3-}" ] || grep -qxF -- "$key" "$3" || { echo "no backup has a packed state with the key $key, which Secrets are encrypted with" >&2; exit 1; }
 done
