@@ -65,6 +65,12 @@ func (c *command) probe() {
 	if data := c.memberIn(memberDir); data != nil {
 		c.printf("@\tforeign\n%s\n@\twal\n%x", memberDir, walHead(data.db.id))
 	}
+	c.section("unmounted") // Nothing mounts the entries of a simulated fstab.
+	for line := range strings.Lines(c.read("/etc/fstab")) {
+		if entry := strings.Fields(line); len(entry) > 2 && entry[2] != "swap" && !strings.HasPrefix(line, "#") {
+			c.printf("%s", entry[1])
+		}
+	}
 	c.printf("@\tarch\n%s\n@\taddress\n2: eth0    inet %s/15 scope global eth0", c.arch, c.address)
 	for section := range strings.SplitSeq(c.recorded, "@\t") {
 		if name, _, _ := strings.Cut(section, "\n"); !slices.Contains([]string{"", "clock", "arch", "address", "unit"}, name) {

@@ -25,7 +25,7 @@ var dependsOn = map[finding.Layer][]finding.Layer{
 var scopes = map[string]finding.Scope{
 	finding.Reachable: {Layer: finding.Access}, finding.Privilege: {Layer: finding.Access}, "forwarding": {Layer: finding.Access},
 	"identity": {Layer: finding.Host}, "foreign": {Layer: finding.Host}, "address": {Layer: finding.Host}, "clock": {Layer: finding.Host},
-	"disk": {Layer: finding.Disk}, "read-only": {Layer: finding.Disk},
+	"disk": {Layer: finding.Disk}, "mounts": {Layer: finding.Disk}, "read-only": {Layer: finding.Disk},
 	"firewall": {Layer: finding.Network}, "ports": {Layer: finding.Network}, "default-route": {Layer: finding.Network},
 	"topology": {Layer: finding.Etcd}, "etcd-quorum": {Layer: finding.Etcd}, "etcd-data": {Layer: finding.Etcd}, "etcd-space": {Layer: finding.Etcd},
 	"default-rbac": {Layer: finding.API}, "api": finding.SymptomOf(finding.API),

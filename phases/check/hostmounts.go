@@ -11,6 +11,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/observe"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
@@ -29,7 +30,7 @@ func dataDirs(inv inventory.Inventory, h inventory.Host) []string {
 }
 
 // localVolumeDir holds the volumes of the local-path add-on.
-const localVolumeDir = "/opt/local-path-provisioner"
+const localVolumeDir = observe.VolumeDir
 
 // dataMountPoints returns the paths at which a mount would hide one of the directories.
 func dataMountPoints(dirs []string) []string {

@@ -19,6 +19,7 @@ type HostStatus struct {
 	Hostname string                // as the kernel reports it
 	Pinning  string                // how the running kubelet pins pods to CPUs and memory
 
+	EtcdHidden     bool // the file system for etcd's data is not mounted
 	OtherEtcd      bool // see Model.HasOtherEtcd
 	Superseded     bool // the host was removed or leaves, and has the data of an etcd cluster that a restore has replaced
 	Witnessed      bool // the host is Unreachable, but another host can connect to it

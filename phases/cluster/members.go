@@ -111,6 +111,7 @@ func (c *Model) Learner(h inventory.Host) bool {
 func (c *Model) lookForData(facts resource.Facts) {
 	for _, h := range c.Known().MayHoldEtcd() {
 		switch data := facts[resource.Aside{Host: h.Name}.Key()]; {
+		case data == resource.Gone() && c.Hosts[h.Name].EtcdHidden: // Data that is not visible is not lost.
 		case data == resource.Gone():
 			c.update(h.Name, func(s *HostStatus) { s.EtcdData = NoData })
 		case data.Exists:

@@ -25,7 +25,9 @@ var (
 	// TracesScript has the function traces, which names what of a cluster is at work on a host.
 	//go:embed traces.sh
 	TracesScript string
-	script       = TracesScript + flannel.StateScript + PackagesScript + UFWScript + settingsScript + probeScript
+	//go:embed mounts.sh
+	mountsScript string
+	script       = TracesScript + mountsScript + flannel.StateScript + PackagesScript + UFWScript + settingsScript + probeScript
 )
 
 // Host asks a host for the facts of the resources in want and, with report, for a description of

@@ -227,6 +227,7 @@ machine() {
   section registry; grep -ls '^# Written by clusterctl' /etc/containerd/certs.d/*/hosts.toml | while IFS= read -r f; do f=${f%/*}; printf '%s\n' "${f##*/}"; done
   section disk; df -Pk "$@" 2>/dev/null
   section inodes; df -Pi "$@" 2>/dev/null
+  missing_mounts
   [ ! -d /usr/lib/firewalld/policies ] || { section firewalld; echo policies; }
   if [ -d /usr/lib/firewalld/policies ] && systemctl is-active --quiet firewalld; then
     section firewalld-zones; firewall-cmd --get-default-zone 2>/dev/null && firewall-cmd --list-all-zones 2>/dev/null

@@ -30,6 +30,8 @@ type Report struct {
 
 	DNSPods map[string][]string `json:"-"` // the name servers of each pod of cluster DNS
 
+	MissingMounts MissingMounts `json:",omitzero"`
+
 	SELinuxParts []string `json:",omitempty"` // what an enabled SELinux offers: "tools", "containers"
 	Networkd     bool     `json:",omitempty"` // systemd-networkd is running
 
@@ -144,6 +146,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.AppArmor, rep.FirewalldPolicies = r.first("/sys/module/apparmor/parameters/enabled") == "Y", r.section("firewalld") == "policies"
 	rep.FirewalldZones = firewalldZones(r.sections["firewalld-zones"])
 	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
+	rep.MissingMounts = r.missingMounts()
 	rep.SELinuxParts = r.sections["selinux"]
 	rep.Networkd = r.units["systemd-networkd.service"]["ActiveState"] == "active"
 	rep.Flannel = flannel.ParseState(r.sections["flannel"])

@@ -118,12 +118,13 @@ func (o *Operation) cutOffRun(ctx context.Context, seen status.Status, there ope
 }
 
 // checks returns the findings of the host and cluster checks. A worker that up would skip is an error for doctor,
-// and so is a full disk of a member while etcd is down.
+// and so are a missing mount and a full disk of a member while etcd is down.
 func (v View) checks() []finding.Finding {
 	out, inv := slices.Concat(v.Findings, v.Refusals), v.Prepared.Cluster.Inventory
 	for i, f := range out {
 		h, _ := inv.Get(f.Host)
-		if v.leftOut(f.Host) || v.observed.EtcdDown && f.Check == "disk" && inv.RunsEtcd(h) {
+		unmounted := f.Check == preflight.MountsCheck && !slices.Contains(v.Prepared.Cluster.Spec.Spec.Host.IgnorePreflight, f.Check)
+		if unmounted || v.leftOut(f.Host) || v.observed.EtcdDown && f.Check == "disk" && inv.RunsEtcd(h) {
 			out[i].Severity = finding.SeverityError
 		}
 	}

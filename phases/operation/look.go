@@ -322,6 +322,7 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 		Superseded:    c.Superseded(), CleanSuperseded: c.CleanSuperseded(c.Superseded()),
 		EtcdReplaced: c.Begun.Former, MissedRestore: c.MissedRestore(),
 		Restore:   c.RestoreNewest(),
+		Restores:  c.Restore != nil,
 		Need:      cluster.InstallSize(c),
 		Installed: cluster.Installed(c, c.Facts),
 		Programs:  c.Programs,

@@ -82,6 +82,8 @@ func (v View) outage() *advice.Outage {
 			unknown++
 		case status.Reach == cluster.Absent: // The provider can start a stopped machine.
 			intact, crashed = intact+1, crashed+1
+		case status.EtcdHidden: // It starts when its disk is mounted.
+			intact, stopped = intact+1, stopped+1
 		case status.EtcdData != cluster.NoData:
 			intact++
 			if unit := model.Facts[resource.Unit{Host: h.Name, Name: "etcd.service"}.Key()]; unit.Failing {

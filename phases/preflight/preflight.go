@@ -48,6 +48,7 @@ type Input struct {
 	Down            map[string]bool     // hosts that answer no other host either, and have no Ready Node
 	EtcdReplaced    []string            // likewise, of data that a backup takes the place of
 	Replaced        string              // the host that the run replaces; may be empty
+	Restores        bool                // the run replaces etcd's data
 	Restore         remedy.Text         // the command that restores the newest data
 	Need            int64               // bytes that will be installed on each host
 	Installed       map[string]int64    // by host, how many of them are there already
@@ -142,6 +143,7 @@ func Checks() []Check {
 		{"swap", perHost(swap)},
 		{"memory", perHost(memory)},
 		{"cpus", perHost(cpus)},
+		{MountsCheck, perHost(mounts)},
 		{"disk", perHost(disk)},
 		{"disk-speed", perHost(diskSpeed)},
 		{"noexec", perHost(noexec)},

@@ -1,0 +1,31 @@
+# shellcheck shell=sh
+
+# unmounted prints the mount points that the files in its arguments declare, and at which nothing is mounted.
+# It touches no path that the kernel lists as mounted, because a dead network file system would block the probe.
+unmounted() {
+  for declared do
+    shift
+    [ ! -r "$declared" ] || set -- "$@" "$declared"
+  done
+  [ $# -gt 0 ] || return 0
+  awk 'FILENAME == "/proc/self/mountinfo" { mounted[$5] = 1; next }
+    FILENAME ~ /\.mount$/ { point = sub(/^Where=/, "") ? $0 : "" }
+    FILENAME !~ /\.mount$/ { point = ($1 ~ /^#/ || $3 == "swap") ? "" : $2 }
+    { sub(/\r$/, "", point) }
+    point ~ /^\// && !(point in mounted) { print point }' /proc/self/mountinfo "$@" |
+    while IFS= read -r point; do
+      point=$(readlink -m "$(printf '%b' "$point")") && ! mountpoint -q "$point" && printf '%s\n' "$point"
+    done
+}
+
+# missing_mounts prints the mount points that lack their file system, and then where the cluster's data directories lead.
+missing_mounts() {
+  points=$(unmounted /etc/fstab /etc/systemd/system/*.wants/*.mount /etc/systemd/system/*.requires/*.mount)
+  [ "$points" ] || return 0
+  section unmounted
+  printf '%s\n' "$points"
+  section resolved
+  for data in /var/lib/etcd/member /var/lib/containerd /var/lib/kubelet /opt/local-path-provisioner; do
+    printf '%s\t%s\n' "$data" "$(readlink -m "$data")"
+  done
+}

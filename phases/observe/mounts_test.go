@@ -1,0 +1,57 @@
+package observe
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestScriptFindsDeclaredMountsThatAreMissing(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("hosts are Linux")
+	}
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for link, target := range map[string]string{"mounted": "/proc", "linked": dir + "/target"} {
+		if err := os.Symlink(target, filepath.Join(dir, link)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files := map[string]string{
+		"fstab": strings.ReplaceAll("# LABEL=old DIR/old ext4 defaults 0 2\n\n/dev/vda / ext4 defaults 0 1\nproc /proc/ proc defaults\nproc DIR/mounted proc defaults\n"+
+			"/dev/vdb none swap sw 0 0\n/dev/vdc /swap swap sw 0 0\n\tLABEL=etcd\tDIR/etcd/ ext4 nofail 0 2\r\nLABEL=a DIR/a\\040b ext4 noauto\nLABEL=b DIR/linked xfs defaults", "DIR", dir),
+		"data.mount": "[Mount]\nWhat=/dev/vdd\nWhere=" + dir + "/unit\n",
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	out, err := exec.Command("sh", "-c", mountsScript+`unmounted "$@"`, "sh", dir+"/fstab", dir+"/none/*.mount", dir+"/data.mount").CombinedOutput()
+	got, want := strings.Split(strings.TrimSpace(string(out)), "\n"), []string{dir + "/etcd", dir + "/a b", dir + "/target", dir + "/unit"}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("error %v, missing mounts %q, want %q", err, got, want)
+	}
+}
+
+func TestMissingMountHidesTheDirectoriesOnIt(t *testing.T) {
+	const member = "/var/lib/etcd/member"
+	for point, hides := range map[string]bool{
+		"/var": true, "/var/lib/etcd": true, member: true, member + "/wal": true,
+		"/var/lib/etcd/backups": false, "/var/lib/etc": false, "/var/lib/etcd2": false, "/data": false,
+	} {
+		if got := parse("@\tunmounted\n" + point + "\n").missingMounts().Hiding(member); (got == point) != hides {
+			t.Errorf("without %s: hidden by %q", point, got)
+		}
+	}
+	linked := parse("@\tunmounted\n/data\n@\tresolved\n" + member + "\t/data/etcd/member\n").missingMounts()
+	if got := linked.Hiding(member); got != "/data" {
+		t.Errorf("behind a link: hidden by %q", got)
+	}
+}
