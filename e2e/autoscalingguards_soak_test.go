@@ -45,7 +45,7 @@ func protectedHostsKeepRunning(t *testing.T, c *harness.Cluster) {
 	bindVolume(t, c, hosts[2])
 	c.Shell(t, hosts[2], "systemctl stop ssh.service")
 	c.Edit(t, "max: 3", "max: 2")
-	if c.CLI(t, "up", c.Spec, "--yes").Says(t, "[local-volumes]").Code == 0 {
+	if c.CLI(t, "up", c.Spec, "--yes").Says(t, "--allow-remove "+hosts[2]).Code == 0 {
 		t.Fatal("the host was removed with its volume")
 	}
 	c.Edit(t, "max: 2", "max: 3")

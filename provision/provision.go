@@ -93,9 +93,9 @@ type Discarder interface {
 
 // Pruner is a Provider that can remove single hosts. Prune deletes the hosts that the spec no
 // longer names; it is called after their nodes were drained and taken out of the cluster, which
-// is why Ensure does not do it.
+// is why Ensure does not do it. The hosts in keep are not deleted.
 type Pruner interface {
-	Prune(ctx context.Context, s *spec.Cluster, to event.Sink) error
+	Prune(ctx context.Context, s *spec.Cluster, to event.Sink, keep ...string) error
 }
 
 // Starter is a Provider whose hosts stay off when they are told to reboot.

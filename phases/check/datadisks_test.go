@@ -11,10 +11,11 @@ import (
 
 func TestDeletingADataDiskNeedsPermission(t *testing.T) {
 	h := inventory.Host{Name: "db-1", DataDisks: []inventory.DataDisk{{Name: "db", MountPath: "/mnt/db", SizeGiB: 500}}}
-	c := &cluster.Model{}
+	in := removalInput()
+	c := in.Cluster
 	want := func(blocks bool, advice string) {
 		t.Helper()
-		found := lostDataDisks(c)
+		found := lostDataDisks(in)
 		if len(found) != 1 || found[0].Blocks() != blocks || !strings.Contains(found[0].Message, "db (500 GiB at /mnt/db)") || string(found[0].Remedy) != advice {
 			t.Fatalf("findings %v", found)
 		}
@@ -22,11 +23,14 @@ func TestDeletingADataDiskNeedsPermission(t *testing.T) {
 			t.Errorf("with permission: %v", allowed)
 		}
 	}
-	const advice = "copy what you need from the disk; to allow its deletion, set spec.host.ignorePreflight: [local-volumes]"
+	const advice = "copy what you need from the disk; to accept the data loss instead, add --allow-remove db-1"
 	c.Leaving = []cluster.Leaver{{Host: h}}
-	want(true, advice)
+	want(true, "copy what you need from the disk; to accept the data loss instead, add db-1 to spec.allowRemove, or run: clusterctl up dev.yaml --allow-remove db-1")
+	in.AllowRemove = []string{h.Name}
+	want(false, "")
+	in.AllowRemove = nil
 	c.Leaving, c.Inventory.Hosts = nil, []inventory.Host{h}
-	if found := lostDataDisks(c); found != nil {
+	if found := lostDataDisks(in); found != nil {
 		t.Errorf("for a host that stays: %v", found)
 	}
 	c.Replace = cluster.Replacement{Host: h.Name, Force: true, CanDeleteMachine: true}

@@ -14,7 +14,7 @@ import (
 
 // barred refuses to take a host for dead that leaves and only lacks a login for us: it would run on with the cluster's keys.
 func barred(c *cluster.Model, seen cluster.Snapshot) (out []finding.Finding) {
-	for _, l := range c.Leaving {
+	for _, l := range c.Departing() {
 		if away, ok := errors.AsType[*host.UnreachableError](seen.Errors[l.Host.Name]); ok {
 			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("cannot remove this host, because the SSH login to %s failed; %v", away.Addr, away.Err),
 				remedy.Textf("%s; alternatively, power off the host and run \"up\" again to remove it without cleanup", away.Remedy)))

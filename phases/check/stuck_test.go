@@ -70,57 +70,6 @@ func TestAnAPIThatDoesNotAnswerIsAWarning(t *testing.T) {
 	}
 }
 
-// TestDataThatWouldGoWithAHostIsNamedBeforehand: that of volumes which no other host can use, until somebody gives their claim up.
-func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
-	on := func(key string, values ...string) corev1.NodeSelectorTerm {
-		return corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: key, Operator: corev1.NodeSelectorOpIn, Values: values}}}
-	}
-	for name, c := range map[string]struct {
-		terms []corev1.NodeSelectorTerm
-		edit  func(*corev1.PersistentVolumeClaim)
-		lost  bool
-		dead  string
-	}{
-		"a directory":         {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-1")}, nil, true, ""},
-		"a dead host's":       {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-1")}, nil, true, "worker-1"},
-		"a driver's own disk": {[]corev1.NodeSelectorTerm{on("topology.topolvm.io/node", "worker-1")}, nil, true, ""},
-		"another host's":      {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-2")}, nil, false, ""},
-		"copied to another":   {[]corev1.NodeSelectorTerm{on("linbit.com/hostname", "worker-1"), on("linbit.com/hostname", "worker-2")}, nil, false, ""},
-		"a zone's":            {[]corev1.NodeSelectorTerm{on("topology.kubernetes.io/zone", "a")}, nil, false, ""},
-		"anywhere":            {nil, nil, false, ""},
-		"given up": {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-1")}, func(c *corev1.PersistentVolumeClaim) {
-			c.DeletionTimestamp = new(metav1.Now())
-		}, false, ""},
-		"a pod's scratch space": {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-1")}, func(c *corev1.PersistentVolumeClaim) {
-			c.OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: "db-0", Controller: new(true)}}
-		}, false, ""},
-	} {
-		claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "data-db-0"}}
-		if c.edit != nil {
-			c.edit(claim)
-		}
-		found, err := foreseeLost(t.Context(), fake.NewClientset(claim,
-			&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pvc-1"}, Spec: corev1.PersistentVolumeSpec{
-				ClaimRef:     &corev1.ObjectReference{Namespace: "shop", Name: claim.Name},
-				NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: c.terms}}}},
-			&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0"}, Spec: corev1.PodSpec{Volumes: []corev1.Volume{{VolumeSource: corev1.VolumeSource{
-				PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name}}}}}},
-		), "dev.yaml", []string{"worker-3", "worker-1"}, c.dead)
-		if err != nil || len(found) > 0 != c.lost {
-			t.Errorf("%s: findings %v, error %v", name, found, err)
-		}
-		const end = "clusterctl kubectl dev.yaml -- delete pvc data-db-0 -n shop --wait=false"
-		advice, severity := "back up the data and delete the PVC: "+end+"; to accept the data loss instead, set spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
-		if c.dead != "" {
-			advice, severity = "to keep the data, repair the machine instead; otherwise delete the PVC: "+end+"; then delete the pods that use the PVC, so that they are recreated", finding.SeverityWarning
-		}
-		want := "worker-1: local-volumes: the data of PVC shop/data-db-0 exists only on this host and would be lost; pods that use it: db-0; " + advice
-		if c.lost && (len(found) != 1 || found[0].String() != want || found[0].Severity != severity) {
-			t.Errorf("%s: found %v, want %s", name, found, want)
-		}
-	}
-}
-
 func TestRebootRefusalDescribesTheMachine(t *testing.T) {
 	for why, f := range map[string]finding.Finding{
 		"belongs to another cluster":                         wrongMachine("w1", "192.0.2.22", observe.Other, ""),

@@ -44,7 +44,7 @@ func zoneLosses(c *cluster.Model) (lost []zoneLoss, kept []string) {
 			kept = append(kept, zone)
 		}
 	}
-	for _, l := range c.Leaving {
+	for _, l := range c.Departing() {
 		if zone := l.Host.Place.Zone; runsWorkloads(l.Host) && !slices.ContainsFunc(lost, func(z zoneLoss) bool { return z.zone == zone }) {
 			lost = append(lost, zoneLoss{host: l.Host.Name, zone: zone})
 		}

@@ -17,13 +17,19 @@ func (c *Model) leavingHosts() []inventory.Host {
 
 // FirewallsWithoutLeavers returns the hosts' firewall rules for the time after the leaving hosts are removed.
 func (c *Model) FirewallsWithoutLeavers() []resource.Resource {
-	if len(c.Leaving) == 0 {
+	if len(c.Departing()) == 0 {
 		return nil
+	}
+	var deferred []inventory.Host
+	for _, l := range c.Leaving {
+		if l.Deferred {
+			deferred = append(deferred, l.Host)
+		}
 	}
 	var out []resource.Resource
 	for _, h := range c.InScope(c.Inventory.Hosts) {
 		n := c.Node(h)
-		n.Leaving = nil
+		n.Leaving = deferred
 		out = append(out, linux.Firewall(n)...)
 	}
 	return out

@@ -23,6 +23,8 @@ type Leaver struct {
 	Cleaned bool
 
 	Failed bool // a worker whose Node is not Ready, so its pods would keep the add-ons from becoming available
+
+	Deferred bool // the run leaves the host in the cluster; see Deferral
 }
 
 // SucceededError says that a host which leaves cannot be reached, since its address leads to another one of the cluster.
@@ -117,7 +119,7 @@ func (l Leaver) departure() Departure {
 // LeaveOrder returns the hosts that leave now: workers before control planes and hosts of etcd.
 func (c *Model) LeaveOrder(now Departure) []Leaver {
 	var workers, planes []Leaver
-	for _, l := range c.Leaving {
+	for _, l := range c.Departing() {
 		switch {
 		case l.Failed && l.departure() == Late && now == Gone: // It stays in Late too, because a later plan may be the first to see its Node.
 			workers = append(workers, l)

@@ -59,6 +59,8 @@ type Request struct {
 	Purge     bool     // delete the data of removed hosts and objects
 	Teardown  bool     // remove the whole cluster
 
+	Deferral *Deferral // nil if the run applies all removals of the spec
+
 	AdoptionStep AdoptionStep
 }
 

@@ -24,6 +24,7 @@ func Resolve(desired Desired, snapshot Snapshot, request Request) (*Model, error
 	}
 	c.deriveFacts(snapshot)
 	c.resolveNodes(snapshot)
+	c.deferRemovals()
 	c.resolveAgent(snapshot)
 	return c, nil
 }

@@ -19,7 +19,7 @@ func (c *Model) StillUncleaned() []inventory.Host {
 		now, _ := known.Get(h.Name)
 		return now.SSH.Address != ""
 	})
-	for _, l := range c.Leaving {
+	for _, l := range c.Departing() {
 		reassigned := slices.ContainsFunc(c.Inventory.Hosts, func(h inventory.Host) bool { return takes(h, l.Host) })
 		if l.Away && !reassigned && l.Host.SSH.Address != "" && !c.Spec.Spec.Provider.MakesHosts() {
 			out = append(out, l.Host)

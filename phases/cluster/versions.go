@@ -73,3 +73,24 @@ func (c *Model) AwaitingUpgrade(hosts []inventory.Host) (names []string) {
 	}
 	return names
 }
+
+// ServedVersion returns the version of the running API servers, or that of the kubelets if no API server runs. It is empty
+// if the hosts differ. emulating reports whether the API servers emulate the previous minor version.
+func (c *Model) ServedVersion() (version string, emulating bool) {
+	for _, unit := range []string{"kube-apiserver", "kubelet"} {
+		for host, running := range c.Running {
+			emulates := c.Emulating[host][unit] != ""
+			switch {
+			case running[unit] == "":
+			case version == "":
+				version, emulating = running[unit], emulates
+			case version != running[unit] || emulating != emulates:
+				return "", false
+			}
+		}
+		if version != "" {
+			break
+		}
+	}
+	return version, emulating
+}

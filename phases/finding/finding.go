@@ -29,13 +29,14 @@ const (
 
 // Finding is one problem that a check found. Check and Code are stable across releases. Message and Remedy are not.
 type Finding struct {
-	Host     string // empty for the whole cluster
-	Check    string // the name that output shows and spec.host.ignorePreflight accepts
-	Code     string // identifies the source among findings with the same Check; empty: the same as Check
-	Severity Severity
-	Message  string
-	Remedy   remedy.Text
-	Repair   *remedy.Repair // the part of the remedy that doctor lists as a step; may be nil
+	Host       string // empty for the whole cluster
+	Check      string // the name that output shows and spec.host.ignorePreflight accepts
+	Code       string // identifies the source among findings with the same Check; empty: the same as Check
+	Severity   Severity
+	Message    string
+	Remedy     remedy.Text
+	Repair     *remedy.Repair // the part of the remedy that doctor lists as a step; may be nil
+	Unwaivable bool           // spec.host.ignorePreflight does not apply
 	Scope
 }
 
@@ -78,7 +79,7 @@ func (f Finding) String() string {
 // Ignore turns the findings of the named checks into warnings, in place.
 func Ignore(findings []Finding, checks []string) []Finding {
 	for i, f := range findings {
-		if slices.Contains(checks, f.Check) {
+		if slices.Contains(checks, f.Check) && !f.Unwaivable {
 			findings[i].Severity = SeverityWarning
 		}
 	}

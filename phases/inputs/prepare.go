@@ -264,14 +264,16 @@ func (p Prepared) FinishRotations(dir *state.Dir) error {
 }
 
 // Left stores that the cluster is what the spec says: its etcd runs, and nothing is left on hosts that the spec does not
-// name, whose certificates are dropped.
-func (p Prepared) Left(dir *state.Dir) error {
+// name, whose certificates are dropped. The remaining hosts stay in the inventory, because a later run removes them.
+func (p Prepared) Left(dir *state.Dir, remaining ...inventory.Host) error {
 	id, _, err := dir.Identity()
 	if err != nil {
 		return err
 	}
 	id.EtcdRan, id.RestoredAt = true, time.Time{}
-	if err := errors.Join(dir.SaveIdentity(id), dir.SaveInventory(p.Cluster.Inventory)); err != nil {
+	hosts := p.Cluster.Inventory
+	hosts.Hosts = slices.Concat(hosts.Hosts, remaining)
+	if err := errors.Join(dir.SaveIdentity(id), dir.SaveInventory(hosts)); err != nil {
 		return err
 	}
 	if s := p.Cluster.Secrets; len(s.Prune(network.Certificates(p.Cluster.Spec, p.Cluster.Inventory))) > 0 {

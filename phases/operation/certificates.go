@@ -49,6 +49,7 @@ func (o *Operation) inspector(ctx context.Context, warn time.Duration) (look fun
 	if !found || !known {
 		return nil, nil, o.NoState()
 	}
+	inv = withCertificates(inv, stored)
 	// At the beginning of time no certificate is due for renewal and no authority has ended: what is issued then is what
 	// the spec wants otherwise.
 	p, err := inputs.Prepare(ctx, inputs.Sources{

@@ -56,12 +56,18 @@ func (o *Operation) Down(ctx context.Context) error {
 	} else if len(backups) > 0 {
 		held += fmt.Sprintf(", etcd backups: %d", len(backups))
 	}
+	claims, unlisted := o.claims(ctx)
+	changes = append(changes, claims...)
 	changes = append(changes, provision.Change{Verb: provision.Delete, Kind: "state", Name: o.State.String(), Detail: held})
 	name := o.Spec.Metadata.Name
 	plan := Plan{Cluster: name, Provider: changes, Whole: true}
 	if e := o.Spec.Spec.Etcd.External; e != nil {
 		plan.Notes = []string{fmt.Sprintf("the cluster's data remains in the external etcd under the key prefix \"%s/\"; %s", e.Prefix,
 			remedy.Textf("to delete it: etcdctl del --prefix %s/", e.Prefix))}
+	}
+	if unlisted != nil {
+		o.Log.Warn("list the PVCs", "error", unlisted)
+		plan.Notes = append(plan.Notes, "the cluster's PVCs are deleted too, but they are not listed, because the Kubernetes API did not respond")
 	}
 	if err := o.Person.ShowPlan(plan); err != nil {
 		return err

@@ -9,6 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/components/resource"
+	"clusterctl/phases/check"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
@@ -80,10 +84,10 @@ func (o *Operation) IssueKubeconfig(ctx context.Context, user pki.Request, life 
 // recentRuns limits the search for the last applied commit.
 const recentRuns = 200
 
-// noteOlderCheckout warns if the spec's Git checkout lacks the commit that was last applied.
-func (o *Operation) noteOlderCheckout(v *View) {
-	if o.LacksCommit == nil || v.fresh || !v.HasPlan() || o.Origin().Commit == "" {
-		return
+// lackedRun returns the run that last applied a commit, if the spec's Git checkout lacks that commit.
+func (o *Operation) lackedRun() *state.Record {
+	if o.LacksCommit == nil || o.Origin().Commit == "" {
+		return nil
 	}
 	runs, err := o.State.History(recentRuns)
 	if err != nil {
@@ -93,8 +97,46 @@ func (o *Operation) noteOlderCheckout(v *View) {
 		command, _, _ := strings.Cut(r.Command, " ")
 		return (command == "up" || command == "upgrade") && len(r.Steps) > 0 && r.Origin.Commit != ""
 	})
-	if last >= 0 && o.LacksCommit(runs[last].Origin.Commit) {
-		v.Notes = append(v.Notes, fmt.Sprintf("this checkout lacks commit %.12s, which run %s applied, so the plan may revert its changes; %s",
-			runs[last].Origin.Commit, runs[last].ID, remedy.Text("update the checkout first")))
+	if last < 0 || !o.LacksCommit(runs[last].Origin.Commit) {
+		return nil
 	}
+	return &runs[last]
+}
+
+// guardOlderCheckout notes that a plan may revert a newer commit. It stops an unattended up that would delete anything.
+func (o *Operation) guardOlderCheckout(v *View) {
+	if v.run.Operation != check.Up || v.fresh || !v.HasPlan() {
+		return
+	}
+	run := o.lackedRun()
+	if run == nil {
+		return
+	}
+	lacks := fmt.Sprintf("this checkout lacks commit %.12s, which run %s applied", run.Origin.Commit, run.ID)
+	v.Notes = append(v.Notes, fmt.Sprintf("%s, so the plan may revert its changes; %s", lacks, remedy.Text("update the checkout first")))
+	if deleted := v.deletions(); len(deleted) > 0 && o.Unattended && v.Prepared.Cluster.Deferral == nil {
+		v.Findings = append(v.Findings, finding.Finding{Check: finding.StaleState, Severity: finding.SeverityError,
+			Message: fmt.Sprintf("%s, so --yes does not confirm these deletions: %s", lacks, firstOf(deleted)),
+			Remedy:  "update the checkout; to undo a commit, use \"git revert\", or confirm this plan without --yes"})
+	}
+}
+
+// deletions names the hosts, cloud resources and API objects that a plan deletes.
+func (v View) deletions() (out []string) {
+	for _, c := range v.Provider {
+		if c.Verb == provision.Delete {
+			out = append(out, c.Kind+" "+c.Name)
+		}
+	}
+	for _, l := range v.Prepared.Cluster.Departing() {
+		if host := "host " + l.Host.Name; !slices.Contains(out, host) {
+			out = append(out, host)
+		}
+	}
+	for s := range engine.Each(v.Planned) {
+		if object, ok := s.Want.(resource.NoObject); ok {
+			out = append(out, object.Title())
+		}
+	}
+	return out
 }

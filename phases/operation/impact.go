@@ -182,8 +182,8 @@ func (v View) addHosts(to *Impact) {
 			to.Added = append(to.Added, h)
 		}
 	}
-	for _, l := range c.Leaving {
-		if c.Restore == nil && touched[l.Host.Name] { // A restore leaves the removal to the run that follows it.
+	for _, l := range c.Departing() {
+		if c.Restore != nil || touched[l.Host.Name] { // A restore leaves the removal to the run that follows it.
 			to.Removed = append(to.Removed, l.Host)
 		}
 	}

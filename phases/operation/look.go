@@ -51,6 +51,7 @@ type View struct {
 	unreached   bool             // no host is reachable, so only the infrastructure is planned
 	fresh       bool             // the run creates the cluster
 	isolated    []inventory.Host // the workers that skipIsolatedWorkers has found
+	spared      []string         // removed hosts whose machines the run does not delete
 	left        []error          // why workers were skipped
 	previewed   bool             // the plan command shows the same steps
 	ailing      error            // of people's own add-ons; the cluster has all else
@@ -66,6 +67,15 @@ type checks func(context.Context, check.Operation, check.Input) ([]finding.Findi
 
 // look plans a run.
 func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error) {
+	v, err := o.lookOnce(ctx, run, with)
+	if err != nil {
+		return v, err
+	}
+	return o.lookAtRunningVersion(ctx, v, run, with)
+}
+
+// lookOnce plans a run with the spec as it is.
+func (o *Operation) lookOnce(ctx context.Context, run Run, with checks) (View, error) {
 	if o.SpecError != nil && run.Operation != check.None {
 		return View{}, o.SpecError
 	}
@@ -108,9 +118,6 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	}
 	if p, ok := o.Provider.(provision.Noter); ok {
 		v.Notes = append(v.Notes, p.Notes()...)
-	}
-	if run.Operation == check.Up {
-		o.noteOlderCheckout(&v)
 	}
 	return v, nil
 }
@@ -212,6 +219,9 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 			v.Findings = append(v.Findings, f)
 		}
 	}
+	v.spareMachines()
+	v.noteDeferral()
+	o.guardOlderCheckout(v)
 	return err
 }
 
@@ -282,7 +292,11 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 	}
 	v.noteLeavers(seen)
 	v.noteKept()
-	v.Planned, err = engine.Plan(c, o.requested(v.run.Runbook), c.Facts)
+	runbook := o.requested(v.run.Runbook)
+	if c.Deferral != nil && o.Unattended && len(c.Obsolete)+len(c.Remnants) > 0 && o.lackedRun() != nil {
+		runbook = slices.DeleteFunc(runbook, func(p engine.Phase) bool { return p.Name == "obsolete" }) // A newer commit may have added them.
+	}
+	v.Planned, err = engine.Plan(c, runbook, c.Facts)
 	return err
 }
 

@@ -114,6 +114,8 @@ type Request struct {
 	pause    string             // see pauseOf
 	progress *state.Replacement // saved under the lock before the run's first change; may be nil
 
+	temporary []string // the workers that a rolling replacement has added, and removes again
+
 	resumes int    // see resumesAfter
 	revokes string // see cluster.Request
 	// lostWorkers collects the unreachable workers of a command that completes without them. If it is nil, they are an error.

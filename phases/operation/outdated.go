@@ -69,6 +69,7 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	if err != nil {
 		return nil, err
 	}
+	resumed := begun != (state.Replacement{}) && !begun.Unhealthy
 	if begun.Unhealthy || roll.recovered {
 		begun.Spec = "" // The worker may have recovered, so the record is no reason to delete its machine.
 	}
@@ -85,7 +86,7 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	}
 	final := *o
 	if len(steps) > 0 {
-		if err := o.confirmRoll(ctx, steps, "each replacement also applies the other changes in the spec"); err != nil {
+		if err := o.confirmRoll(ctx, steps, "each replacement also applies the other changes in the spec, except removals and upgrades"); err != nil {
 			return nil, err
 		}
 		final.Person = confirmed{o.Person}
@@ -99,6 +100,12 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 		}
 	}
 	// Only the temporary workers remain to be removed.
+	for i, pool := range o.Spec.Spec.Workers {
+		surges := func(s rollStep) bool { return s.spec.Spec.Workers[i].Replicas > pool.Replicas }
+		if resumed || slices.ContainsFunc(steps, surges) {
+			final.temporary = append(final.temporary, temporaryWorker(o.Spec, pool))
+		}
+	}
 	final.progress = &state.Replacement{Spec: o.Spec.Hash}
 	defer final.Close()
 	result, err := up(&final, ctx)

@@ -168,22 +168,19 @@ func TestUpAbandonsAReboot(t *testing.T) {
 	}
 }
 
-func TestCertificatesOnlyLeavesSpecChangesUnapplied(t *testing.T) {
-	for _, only := range []bool{true, false} {
-		o, p, _ := living(t)
-		o.Spec.Spec.Kubernetes.APIServerArgs, p.answer = map[string]string{"event-ttl": "2h"}, func(string) error { return errNo }
-		_, err := o.Rotate(t.Context(), rotation.Request{Materials: []pki.Material{pki.Leaves}, CertificatesOnly: only})
-		var steps string
-		for _, phase := range p.plans[0].Phases {
-			for _, h := range phase.Hosts {
-				for _, s := range h.Steps {
-					steps += s.Describe() + "\n"
-				}
+func TestCertificateRotationLeavesSpecChangesUnapplied(t *testing.T) {
+	o, p, _ := living(t)
+	o.Spec.Spec.Kubernetes.APIServerArgs, p.answer = map[string]string{"event-ttl": "2h"}, func(string) error { return errNo }
+	_, err := o.Rotate(t.Context(), rotation.Request{Materials: []pki.Material{pki.Leaves}})
+	var steps string
+	for _, phase := range p.plans[0].Phases {
+		for _, h := range phase.Hosts {
+			for _, s := range h.Steps {
+				steps += s.Describe() + "\n"
 			}
 		}
-		warned := p.warned("kube-apiserver.service", "to leave them unapplied, add --certificates-only")
-		if strings.Contains(steps, "kube-apiserver.service") == only || warned == only || !strings.Contains(steps, components.Certificates[pki.APIServer].Path) {
-			t.Errorf("only certificates: %t; warned: %t, error %v, steps:\n%s", only, warned, err, steps)
-		}
+	}
+	if strings.Contains(steps, "kube-apiserver.service") || !strings.Contains(steps, components.Certificates[pki.APIServer].Path) {
+		t.Errorf("error %v, steps:\n%s", err, steps)
 	}
 }

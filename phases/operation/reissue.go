@@ -34,6 +34,11 @@ func (o *Operation) reissue(ctx context.Context, change inputs.KeyChange) (resul
 	if err != nil || !found {
 		return nil, cmp.Or(err, o.NoState())
 	}
+	keys, err := o.keys()
+	if err != nil {
+		return nil, err
+	}
+	inv = withCertificates(inv, keys)
 	v := View{run: Run{Runbook: phases.Certificates(), KeyChange: change}, Notes: change.Notes}
 	if v.Prepared, err = o.Prepare(ctx, v.run, inv); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (r Removal) allowed(c *cluster.Model) error {
 	r.Allow = slices.Concat(r.Allow, c.Spec.Spec.AllowRemove)
 	var missing []string
 	what := "control-plane hosts"
-	for _, l := range c.Leaving {
+	for _, l := range c.Departing() {
 		removed := l.Cleaned && !c.Spec.Spec.Provider.MakesHosts() // Only the state still lists it.
 		if l.Host.Role != inventory.Worker && !removed && !slices.Contains(r.Allow, l.Host.Name) {
 			missing = append(missing, l.Host.Name)
@@ -63,7 +63,7 @@ func (r Removal) allowed(c *cluster.Model) error {
 		return remedy.Refuse("this run would remove %s: %s; %s", what, names, confirm)
 	}
 	unnamed := func(l cluster.Leaver) bool { return !slices.Contains(r.Allow, l.Host.Name) }
-	if r.KeepWorkers && len(c.Spec.Spec.Workers) == 0 && slices.ContainsFunc(c.Leaving, unnamed) {
+	if r.KeepWorkers && len(c.Spec.Spec.Workers) == 0 && slices.ContainsFunc(c.Departing(), unnamed) {
 		return remedy.Refuse("spec.workers is empty, so this run would remove every worker; %s",
 			remedy.Textf("if that is intended, run: clusterctl up %s --yes --allow-remove-all-workers", c.Spec.Path))
 	}
@@ -83,7 +83,7 @@ func takers(c *cluster.Model, l cluster.Leaver) []string {
 
 // noteLeavers tells of hosts that leave and cannot be reached.
 func (v *View) noteLeavers(seen cluster.Snapshot) {
-	for _, l := range v.Prepared.Cluster.Leaving {
+	for _, l := range v.Prepared.Cluster.Departing() {
 		note := l.Host.Name + " will be removed from the cluster; its systemd services will keep running, because clusterctl has no SSH address for the host"
 		if err := seen.Away[l.Host.Name]; err != nil {
 			note = fmt.Sprintf("%s will be removed from the cluster; its systemd services will not be stopped, because the host cannot be reached: %v", l.Host.Name, err)
@@ -96,7 +96,7 @@ func (v *View) noteLeavers(seen cluster.Snapshot) {
 			v.Notes = append(v.Notes, fmt.Sprintf("%s is renamed to %s: the machine leaves the cluster, and joins again under its new name", l.Host.Name, names[0]))
 		}
 		if c := v.Prepared.Cluster; c.Spec.Spec.Provider.MakesHosts() && l.Host.SSH.Address != "" {
-			continue // The plan deletes its machine.
+			continue // The plan deletes its machine, or says that it is kept.
 		} else if c.OnStandby(l.Host.Name) {
 			note = l.Host.Name + " is on standby; it will be started, cleaned up and removed from the cluster"
 		}

@@ -47,8 +47,8 @@ func (o *Operation) Rotate(ctx context.Context, r rotation.Request) (*Result, er
 			return nil, err
 		}
 	}
-	if command != pending.RecoverCerts {
-		if r.CertificatesOnly, err = o.leavesSpecUnapplied(ctx, r, stored); err != nil {
+	if command == pending.RotateCertificates {
+		if r.CertificatesOnly, err = o.onlyReissues(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -64,28 +64,21 @@ func (o *Operation) Rotate(ctx context.Context, r rotation.Request) (*Result, er
 	return result, cmp.Or(err, o.saveKeys(ctx))
 }
 
-// leavesSpecUnapplied decides whether a rotation only reissues certificates, and warns of what it applies or leaves.
-func (o *Operation) leavesSpecUnapplied(ctx context.Context, r rotation.Request, stored *pki.Secrets) (bool, error) {
-	paused, err := o.isPaused()
-	switch only := r.CertificatesOnly || paused && o.row == pending.RotateCertificates; {
-	case err != nil:
-		return false, err
-	case only && o.Spec.Autoscales(): // Only a whole run can start the standby hosts, and it is harmless if the spec is applied.
-		if changes, err := o.specChanges(ctx); err == nil && len(changes) == 0 && !paused {
-			return false, nil
-		}
-		o.warn("certificates", "standby hosts keep their certificates until the spec is applied")
+// onlyReissues reports whether a rotation of the certificates runs without the rest of up. Only a whole run can start
+// standby hosts, and it is used if it changes nothing else.
+func (o *Operation) onlyReissues(ctx context.Context) (bool, error) {
+	if !o.Spec.Autoscales() {
 		return true, nil
-	case only || paused || slices.ContainsFunc(r.Materials, func(m pki.Material) bool { return m != pki.Leaves && stored.Stage(m) != pki.Idle }):
-		return only, nil // The pending steps of a rotation that resumes are its own.
 	}
-	changes, _ := o.specChanges(ctx) // The run reports any error.
-	if len(changes) > 0 && o.row == pending.RotateCertificates {
-		o.warn("certificates", "the rotation also applies other changes: %s; %s", firstOf(changes), remedy.Text("to leave them unapplied, add --certificates-only"))
-	} else if len(changes) > 0 {
-		o.warn("certificates", "the rotation also applies other changes: %s", firstOf(changes))
+	paused, err := o.isPaused()
+	if err != nil {
+		return false, err
 	}
-	return false, nil
+	if changes, err := o.specChanges(ctx); err == nil && len(changes) == 0 && !paused {
+		return false, nil
+	}
+	o.warn("certificates", "standby hosts keep their certificates until the spec is applied")
+	return true, nil
 }
 
 // saveKeys takes a backup unless one has the present keys: hosts accept no older ones, so the state that came with an

@@ -163,7 +163,8 @@ func (o *Operation) confirm(ctx context.Context, run Run, question string) error
 
 // request returns what the model of a run must know about the command.
 func (o *Operation) request(run Run, inv inventory.Inventory) cluster.Request {
-	out := cluster.Request{Replace: run.Replace, Clean: run.Remove.Allow, Revokes: o.revokes, Purge: o.Remove.Purge, Teardown: run.Teardown, AdoptionStep: run.Adoption}
+	out := cluster.Request{Replace: run.Replace, Clean: run.Remove.Allow, Revokes: o.revokes, Purge: o.Remove.Purge, Teardown: run.Teardown, AdoptionStep: run.Adoption,
+		Deferral: o.deferral(run)}
 	for _, h := range inv.Hosts {
 		if o.Untouched != nil && o.Untouched(h) {
 			out.Untouched = append(out.Untouched, h.Name)

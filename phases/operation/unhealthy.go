@@ -3,7 +3,6 @@ package operation
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -143,14 +142,12 @@ func unhealthyControlPlane(path, why string) error {
 
 // keepsData refuses to delete local volumes with a machine that still exists. It allows everything if r is nil.
 func (r *repairStep) keepsData(v View, host string) error {
-	const name = "local-volumes"
-	s := v.Prepared.Cluster.Spec
-	if r == nil || r.deleted || slices.Contains(s.Spec.Host.IgnorePreflight, name) {
+	if r == nil || r.deleted {
 		return nil
 	}
 	var lost []string
 	for _, f := range v.Findings {
-		if f.Check == name && f.Host == host {
+		if f.Check == "local-volumes" && f.Host == host && f.Blocks() {
 			lost = append(lost, f.Message)
 		}
 	}

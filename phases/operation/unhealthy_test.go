@@ -154,7 +154,7 @@ func TestReplaceUnhealthyGuards(t *testing.T) {
 	if err := p.repairable(p.examine(), false); err == nil || !strings.HasSuffix(err.Error(), report) {
 		t.Errorf("on SSH hosts: %v", err)
 	}
-	p.Findings = []finding.Finding{{Host: "dev-w-1", Check: "local-volumes", Message: "data would be lost"}}
+	p.Findings = []finding.Finding{{Host: "dev-w-1", Check: "local-volumes", Severity: finding.SeverityError, Message: "data would be lost"}}
 	const keep = "repair the machine, or delete it with its data at the provider"
 	if err := (&repairStep{}).keepsData(p.View, "dev-w-1"); err == nil || !strings.HasSuffix(err.Error(), keep) {
 		t.Errorf("with a local volume: %v", err)

@@ -384,10 +384,10 @@ func (o *Operation) loadBalancer() string {
 func (r *lockedRun) prune(ctx context.Context, v *View, to event.Sink) error {
 	p, ok := r.Provider.(provision.Pruner)
 	if ok && slices.ContainsFunc(v.Provider, func(c provision.Change) bool { return c.Verb == provision.Delete }) {
-		if err := p.Prune(ctx, r.Spec, to); err != nil {
+		if err := p.Prune(ctx, r.Spec, to, v.spared...); err != nil {
 			return err
 		}
 		r.recordProvider(v.Provider, func(verb provision.Verb) bool { return verb == provision.Delete })
 	}
-	return v.Prepared.Left(r.State)
+	return v.Prepared.Left(r.State, v.remaining()...)
 }

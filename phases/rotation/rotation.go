@@ -57,6 +57,7 @@ type Request struct {
 	// RestartPods replaces pods that may not trust a new authority of the cluster, as their workloads' strategies say.
 	RestartPods bool
 	// CertificatesOnly reissues the certificates with their present names, and applies no change of the spec.
+	// The operation sets it.
 	CertificatesOnly bool
 	// Back undoes a rotation that was begun instead.
 	Back bool

@@ -345,13 +345,15 @@ func (p *Provider) Ensure(ctx context.Context, s *spec.Cluster, to event.Sink) (
 
 // Prune deletes the hosts that the spec no longer names, control planes too: their members have left
 // etcd, one after the other, before it is called.
-func (p *Provider) Prune(ctx context.Context, s *spec.Cluster, to event.Sink) error {
-	_, err := p.up(ctx, s, turn{prunes: true, judge: func(k known, steps []engine.Step) ([]string, error) {
+func (p *Provider) Prune(ctx context.Context, s *spec.Cluster, to event.Sink, keep ...string) error {
+	kept := func(st engine.Step) bool { return slices.Contains(keep, hostOf(st)) }
+	_, err := p.up(ctx, s, turn{prunes: len(keep) == 0, judge: func(k known, steps []engine.Step) ([]string, error) {
 		others, err := p.others(k, steps)
 		if err != nil {
 			return nil, err
 		}
-		return others, release(ctx, k, unnamed(k, steps))
+		leave := urns(slices.DeleteFunc(unnamed(k, steps), func(st engine.Step) bool { return !kept(st) }))
+		return append(others, leave...), release(ctx, k, slices.DeleteFunc(unnamed(k, steps), kept))
 	}}, to)
 	return err
 }
@@ -422,7 +424,7 @@ func urns(steps []engine.Step) []string {
 type turn struct {
 	without   string        // host that is omitted; empty for none
 	mends     bool          // what others changed or deleted in the cloud is put right
-	prunes    bool          // the hosts that left the cluster are deleted
+	prunes    bool          // all hosts that left the cluster are deleted, and so are their pools
 	reclaimed []engine.Step // spot workers that are recreated, each with a new nonce
 	judge     func(known, []engine.Step) (leave []string, err error)
 }

@@ -21,8 +21,11 @@ import (
 )
 
 // Prune deletes the hosts that exist and that the spec does not name.
-func (p *Provider) Prune(ctx context.Context, s *spec.Cluster, to event.Sink) error {
-	return p.deleting(ctx, s, to, p.unnamed)
+func (p *Provider) Prune(ctx context.Context, s *spec.Cluster, to event.Sink, keep ...string) error {
+	return p.deleting(ctx, s, to, func(l layout) ([]string, error) {
+		names, err := p.unnamed(l)
+		return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(keep, name) }), err
+	})
 }
 
 // Discard deletes one host with its disk; Ensure recreates it, with the same keys and address.

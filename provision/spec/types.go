@@ -57,7 +57,7 @@ type Spec struct {
 	ControlPlane ControlPlane `json:"controlPlane"`
 	// Worker pools.
 	Workers []WorkerPool `json:"workers,omitempty"`
-	// Names of control-plane and etcd hosts that up may remove now that they are no longer in the spec. A reviewable alternative to up --allow-remove.
+	// Names of control-plane and etcd hosts, and of hosts with volumes, that up may remove now that they are no longer in the spec. A reviewable alternative to up --allow-remove.
 	AllowRemove []string `json:"allowRemove,omitempty"`
 	// Address ranges, CNI and kube-proxy settings.
 	Network Network `json:"network,omitempty"`

@@ -35,15 +35,15 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 		Use:   "rotate SPEC",
 		Short: "Rotate certificates, CAs or keys",
 		Long: "Reissues all certificates with new keys and verifies that each component serves its new certificate.\n" +
-			"Components reload certificates without a restart. Pending spec changes are applied too, except\n" +
-			"with --certificates-only or while an upgrade is paused.\n\n" +
+			"Components reload certificates without a restart. Pending spec changes are not applied.\n\n" +
 			"With --ca, --service-account-key or --encryption-key, the command replaces that CA or key in three\n" +
 			"stages: trust the new key, switch to it, then drop the previous key. For the cluster CA, it stops\n" +
-			"after the first stage so that you can distribute new kubeconfigs. Run it again to continue.\n\n" +
+			"after the first stage so that you can distribute new kubeconfigs. Run it again to continue.\n" +
+			"Such a rotation applies pending settings, but no pending upgrade, and deletes no worker's machine.\n\n" +
 			"To resume an interrupted rotation, run the same command again.",
 		Example: "  clusterctl certs rotate cluster.yaml\n" +
 			"  clusterctl certs rotate cluster.yaml --only apiserver,cp-2\n" +
-			"  clusterctl certs rotate cluster.yaml --certificates-only --before 90d --yes\n" +
+			"  clusterctl certs rotate cluster.yaml --before 90d --yes\n" +
 			"  clusterctl certs rotate cluster.yaml --ca etcd,front-proxy --yes\n" +
 			"  clusterctl certs rotate cluster.yaml --encryption-key\n" +
 			"  clusterctl certs rotate cluster.yaml --ca cluster --restart-pods\n" +
@@ -51,7 +51,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			"  clusterctl certs rotate cluster.yaml --service-account-key --drop-previous    # invalidates old tokens",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r := rotation.Request{CertificatesOnly: certificatesOnly, DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
+			r := rotation.Request{DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
 			if slices.Contains(of, "all") {
 				of = slices.Sorted(maps.Keys(authorities))
 			}
@@ -100,7 +100,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates with these `names`, such as apiserver; a host name selects all certificates on that host")
-	cmd.Flags().BoolVar(&certificatesOnly, "certificates-only", false, "reissue the certificates with their current names, and leave pending spec changes unapplied")
+	cmd.Flags().BoolVar(&certificatesOnly, "certificates-only", false, "reissue only the certificates, which is the default; rejects the flags that rotate keys")
 	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d (default: all certificates)")
 	cmd.Flags().Lookup("before").DefValue = "" // hides "(default 0s)"
 	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or \"all\"")

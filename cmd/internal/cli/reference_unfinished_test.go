@@ -56,8 +56,7 @@ func unfinishedReference(t *testing.T, p *referencePage) {
 			"- If neither has a quorum, `resume` restores the [newest data](../guides/backup.md#which-backup-is-the-newest), unless the restore stopped between two hosts.",
 		"## During a paused upgrade",
 		"An upgrade is paused after `--pause-after`, and after `--control-plane-only` or `--workers` has left workers at their version.",
-		"- `certs rotate` acts as with `--certificates-only`.\n"+
-			"- `replace` installs the spec's version on its host, and leaves the other workers unchanged. If the control plane is not fully upgraded,\n"+
+		"- `replace` installs the spec's version on its host, and leaves the other workers unchanged. If the control plane is not fully upgraded,\n"+
 			"  it refuses to replace a worker. For another host, it warns and upgrades the control plane.\n"+
 			"- Revocations, recoveries and restores apply the spec to all hosts, and warn of that before they prompt.",
 		"## Other records",

@@ -81,6 +81,7 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 	o.addYesFlag(cmd)
 	o.addRolloutFlags(cmd)
 	cmd.Flags().BoolVar(&want.Replace.Force, "force", false, "replace the host even if it is healthy")
+	cmd.Flags().StringArrayVar(&want.Remove.Allow, "allow-remove", nil, "confirm that the volumes and data disks of this `host` are deleted with its machine; can be repeated")
 	cmd.Flags().BoolVar(&outdated, "outdated", false, "replace all hosts whose image, machine type or disks differ from the spec")
 	cmd.Flags().BoolVar(&roll.NoSurge, "no-surge", false, "with --outdated, do not add temporary workers")
 	cmd.Flags().BoolVar(&unhealthy, "unhealthy", false, "replace workers whose machine is gone or whose Node is not Ready")

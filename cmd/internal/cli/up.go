@@ -62,7 +62,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
 	cmd.Flags().BoolVar(&o.failFast, "fail-fast", false, "update the clusters in order, and start no further one after a failure; --clusters then defaults to 1")
-	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of this `host`; required for control-plane and etcd hosts; can be repeated")
+	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of this `host`; required for control-plane and etcd hosts, and for hosts with volumes; can be repeated")
 	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete data that the spec no longer needs: namespaces, volumes, CRDs and the etcd data of removed hosts")
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "allow --yes to remove all workers when spec.workers is empty")
 	o.addYesFlag(cmd)

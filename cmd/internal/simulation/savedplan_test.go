@@ -126,5 +126,12 @@ func TestPlanNotesACheckoutThatLacksTheAppliedCommit(t *testing.T) {
 		}
 		git("reset", "--hard", "HEAD^")
 		s.exits(0, "plan", "this checkout lacks commit", "so the plan may revert its changes; update the checkout first")
+		s.exits(5, "up --yes", "so --yes does not confirm these deletions: host w-1",
+			`update the checkout; to undo a commit, use "git revert", or confirm this plan without --yes`)
+		s.requireInstalledOnly("cp-1 w-1")
+		git("reset", "--hard", "ORIG_HEAD")
+		git("revert", "--no-edit", "HEAD")
+		s.exits(0, "up --yes")
+		s.requireInstalledOnly("cp-1")
 	})
 }
