@@ -136,8 +136,8 @@ func (i *specImport) checkAdoption(ctx context.Context, result kubeadm.Result) (
 		return nil // The translation has reported why.
 	}
 	err := i.on(i.file, func(s *session) (err error) {
-		s.Login = i.fleet.Open           // Its keys are already unlocked.
-		s.Bundle = s.completeLocalBundle // An import neither downloads nor builds a bundle.
+		s.Login = openAsSpecified(s.Spec, s.State, i.fleet.Open) // Its keys are already unlocked.
+		s.Bundle = s.completeLocalBundle                         // An import neither downloads nor builds a bundle.
 		found, err = s.CheckImport(ctx, result)
 		return err
 	})
