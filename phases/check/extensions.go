@@ -132,7 +132,7 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	defer cancel()
 	list, err := e.Kube.NetworkingV1().NetworkPolicies(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return unchecked("", "for NetworkPolicies", err)
+		return unguarded(e.Cluster, "for NetworkPolicies", err)
 	}
 	if len(list.Items) == 0 {
 		return nil

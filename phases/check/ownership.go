@@ -100,7 +100,7 @@ func foreignObjects(ctx context.Context, in Input) (out []finding.Finding, err e
 		}
 		names, err := applied()
 		if err != nil {
-			return append(out, unchecked("", "the owners of API objects", err)...), nil
+			return append(out, unguarded(in.Cluster, "the owners of API objects", err)...), nil
 		}
 		if !slices.Contains(names, m.Key().Name) {
 			out = append(out, finding.Finding{Check: Ownership, Severity: finding.SeverityError, Message: "the run would change " + m.Title() + ", which clusterctl did not create",

@@ -7,11 +7,13 @@ import (
 	"strings"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/plan"
 	"clusterctl/provision"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -57,6 +59,10 @@ func (v View) Plan() Plan {
 		out.Notes = append(slices.Clone(out.Notes), "a removed recipient still knows the cluster's keys, and can decrypt older copies of the state and older backups; "+
 			string(remedy.Textf("to replace the keys after this run: clusterctl certs revoke %s --leaked state", v.Prepared.Cluster.Spec.Path)))
 	}
+	if hosts := v.unhealthy(); len(hosts) > 0 && !v.HasPlan() {
+		out.Notes = append(slices.Clone(out.Notes), fmt.Sprintf("these hosts match the spec, but are not healthy: %s; %s", firstOf(hosts),
+			remedy.Textf("to find the cause: clusterctl doctor %s", v.Prepared.Cluster.Spec.Path)))
+	}
 	for _, f := range v.Findings {
 		if !f.Blocks() {
 			out.Warnings = append(out.Warnings, f.String())
@@ -85,6 +91,21 @@ func (v View) Plan() Plan {
 		}
 		if len(phase.Hosts) > 0 {
 			out.Phases = append(out.Phases, phase)
+		}
+	}
+	return out
+}
+
+// unhealthy returns the inspected hosts whose Node is not Ready, or whose etcd member does not respond.
+func (v View) unhealthy() (out []string) {
+	c := v.Prepared.Cluster
+	for _, h := range c.Where(c.Inventory.Hosts, func(s cluster.HostStatus) bool { return s.Reach == cluster.Reachable }) {
+		member, listed := c.Etcd.Members.Find(h.Name, cluster.PeerURL(h))
+		switch {
+		case h.Role != inventory.Etcd && v.observed.Nodes != nil && !c.Hosts[h.Name].NodeReady:
+			out = append(out, h.Name+" (its Node is not Ready)")
+		case listed && !member.Alive:
+			out = append(out, h.Name+" (its etcd member does not respond)")
 		}
 	}
 	return out

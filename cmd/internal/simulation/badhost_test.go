@@ -102,3 +102,14 @@ func removeWhileOff(s *site) {
 	s.Pass(time.Minute)
 	s.reach("cp-2 w-1")
 }
+
+func TestEmptyPlanNamesUnhealthyHosts(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1 w-2")
+		requireUnsaid(t, s.exits(0, "plan"), "not healthy")
+		s.Inflict(history.Partition, "w-2")
+		s.Pass(2 * time.Minute)
+		s.exits(0, "plan --detailed-exitcode", "No changes",
+			"these hosts match the spec, but are not healthy: w-2 (its Node is not Ready); to find the cause: clusterctl doctor cluster.yaml")
+	})
+}
