@@ -42,6 +42,9 @@ func (e *MissingError) Error() string {
 		remedy.Text("build the pinned version: clusterctl bundle pulumi; or install it (https://www.pulumi.com/docs/install)"))
 }
 
+// OldestCLI is the first version of the Pulumi CLI that has --exclude (3.158) and can update a resource while it imports it (3.174).
+const OldestCLI = "3.174.0"
+
 // findCommand takes the CLI that was built for us, or else the one on PATH.
 func findCommand(ctx context.Context, built string, env []string) (*command, error) {
 	path := built
@@ -58,8 +61,8 @@ func findCommand(ctx context.Context, built string, env []string) (*command, err
 	if c.version, err = semver.ParseTolerant(strings.TrimSpace(out)); err != nil {
 		return nil, fmt.Errorf("cannot get the version of %s: unexpected output %q", path, strings.TrimSpace(out))
 	}
-	if c.version.Major != 3 {
-		return nil, remedy.With(fmt.Errorf("%s has version %s, but version 3 is required", path, c.version), "build version 3 to use instead: clusterctl bundle pulumi")
+	if c.version.Major != 3 || c.version.LT(semver.MustParse(OldestCLI)) {
+		return nil, remedy.With(fmt.Errorf("%s has version %s, but version 3 is required, %s or later", path, c.version, OldestCLI), "build version 3 to use instead: clusterctl bundle pulumi")
 	}
 	return c, nil
 }

@@ -89,6 +89,7 @@ func credentialTexts() []string {
 	return []string{
 		"ExpiredToken", "RequestExpired", "InvalidClientTokenId", "UnrecognizedClientException", "AuthFailure", "SignatureDoesNotMatch",
 		"no valid credential sources", "failed to refresh cached credentials", "could not find default credentials", "invalid_grant",
+		"No valid credential sources", "Invalid credentials configured", "Failed to refresh cached SSO credentials", // pulumi-aws, provider/errors
 		"googleapi: Error 401", "code = Unauthenticated",
 		"Cannot complete login due to an incorrect user name or password", "The session is not authenticated", "NotAuthenticated",
 	}

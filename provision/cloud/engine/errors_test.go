@@ -33,6 +33,14 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::aws:ec2/vpc:Vpc::dev", text: "ExpiredToken: the security token included in the request is expired"}},
 			want: "*engine.CredentialsError: cannot authenticate to the cloud: ExpiredToken: the security token included in the request is expired; set or renew the cloud credentials, and run the same command again",
 		},
+		"no credentials for AWS": {
+			err: "code: 1", problems: []problem{{text: "No valid credential sources found.\nPlease see https://www.pulumi.com/registry/packages/aws/installation-configuration/"}},
+			want: "*engine.CredentialsError: cannot authenticate to the cloud: No valid credential sources found.",
+		},
+		"wrong credentials for AWS": {
+			err: "code: 1", problems: []problem{{text: "Invalid credentials configured.\nPlease see https://www.pulumi.com/registry/packages/aws/installation-configuration/"}},
+			want: "*engine.CredentialsError: cannot authenticate to the cloud: Invalid credentials configured.",
+		},
 		"credentials of GCP ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::gcp:compute/network:Network::dev", text: "googleapi: Error 401: Request had invalid authentication credentials. Expected OAuth 2 access token, login cookie or other valid authentication credential., authError"}},
 			want: "*engine.CredentialsError: cannot authenticate to the cloud: googleapi: Error 401: ",
@@ -104,11 +112,14 @@ func TestAMachineWithoutTheEngineIsToldHowToGetIt(t *testing.T) {
 	if err == nil || !strings.HasSuffix(err.Error(), "; build the pinned version: clusterctl bundle pulumi; or install it (https://www.pulumi.com/docs/install)") {
 		t.Errorf("without one: %v", err)
 	}
-	if err := os.WriteFile(built, []byte("#!/bin/sh\necho v2.25.2\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	_, err = findCommand(t.Context(), built, nil)
-	if err == nil || !strings.HasSuffix(err.Error(), "has version 2.25.2, but version 3 is required; build version 3 to use instead: clusterctl bundle pulumi") {
-		t.Errorf("with an old one: %v", err)
+	for version, accepted := range map[string]bool{"2.25.2": false, "3.173.0": false, "3.174.0": true, "4.0.0": false} {
+		if err := os.WriteFile(built, []byte("#!/bin/sh\necho v"+version+"\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		_, err = findCommand(t.Context(), built, nil)
+		want := "has version " + version + ", but version 3 is required, 3.174.0 or later; build version 3 to use instead: clusterctl bundle pulumi"
+		if accepted != (err == nil) || err != nil && !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("with %s: %v", version, err)
+		}
 	}
 }
