@@ -26,6 +26,7 @@ const (
 	playCode     = "CLUSTERCTL_TEST_CODE"
 	playInBucket = "CLUSTERCTL_TEST_BUCKET" // the state is not in Git
 	playScript   = "CLUSTERCTL_TEST_SCRIPT" // see playRun
+	playListing  = "CLUSTERCTL_TEST_LIST"   // the paths that "etcd backups" lists
 )
 
 func TestMain(m *testing.M) {
@@ -61,6 +62,9 @@ func play(calls string, args []string) int {
 	if err != nil {
 		_, _ = os.Stderr.WriteString(err.Error() + "\n")
 		return 98
+	}
+	if cmd.Name() == "backups" {
+		return playBackups()
 	}
 	key, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".ssh/id_ed25519"))
 	hosts, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".ssh/known_hosts"))
@@ -130,7 +134,7 @@ func newCheckout(t *testing.T, code string) *checkout {
 		t.Fatal(err)
 	}
 	noError(t, os.MkdirAll(filepath.Join(root, "release/bin"), 0o755), os.Symlink(self, filepath.Join(root, "release/bin/clusterctl")))
-	c.env = append(os.Environ(), playCalls+"="+c.calls, playCode+"="+code, "RUNNER_TEMP="+c.temp, "GITHUB_REF_NAME=main", "GITHUB_RUN_ID=12",
+	c.env = append(os.Environ(), playCalls+"="+c.calls, playCode+"="+code, "RUNNER_TEMP="+c.temp, "XDG_STATE_HOME="+root+"/state", "CLUSTERCTL_CACHE="+root+"/cache", "GITHUB_REF_NAME=main", "GITHUB_RUN_ID=12",
 		"SSH_PRIVATE_KEY=ssh-key", "CLUSTERCTL_AGE_IDENTITY=age-key", "PUSH_TOKEN=t0ken", "RETRY_SECONDS=0", "GIT_AUTHOR_NAME=x", "GIT_COMMITTER_NAME=x", "EMAIL=x@example.com",
 		"GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=init.defaultBranch", "GIT_CONFIG_VALUE_0=main")
 	testenv.Commands(t, "curl", "flock", "git")

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"clusterctl/cmd/internal/view"
 )
 
 // playRun runs a script in place of a command's work. If the script uses $JOB, which is the process of the job, playRun then
@@ -69,10 +71,85 @@ func TestPipelineAppliesOnlyTheSavedPlan(t *testing.T) {
 }
 
 func TestPipelinePlansTheMergeResultWithTheScriptsOfMain(t *testing.T) {
-	c := newCheckout(t, "0").request(t, "echo requested >clusters/requested; echo 'exit 9' >ci/pipeline.sh; mkdir clusters/.clusterctl; echo forged >clusters/.clusterctl/forged")
+	c := newCheckout(t, "0").request(t, "echo requested >clusters/requested; echo 'exit 9' >ci/pipeline.sh")
 	c.bash(t, 0, c.dir, "echo newer >clusters/newer; git add --all; git commit --quiet --message newer; git push --quiet origin main; git reset --quiet --hard HEAD^; ci/pipeline.sh plan")
 	c.wantCalls(t, planAll)
-	c.bash(t, 0, c.dir, "test -e clusters/requested; test -e clusters/newer; test ! -e clusters/.clusterctl/forged")
+	c.bash(t, 0, c.dir, "test -e clusters/requested; test -e clusters/newer")
+}
+
+func TestPipelinePlansNoRequestThatHidesAChange(t *testing.T) {
+	for change, want := range map[string]string{
+		"mkdir clusters/.clusterctl; echo forged >clusters/.clusterctl/forged": "clusters/.clusterctl/forged\nthe request changes these files of the state",
+		"ln -sf ../.git/config clusters/known_hosts":                           "clusters/known_hosts must not be a symbolic link",
+	} {
+		c := newCheckout(t, "0").request(t, change)
+		if out := c.bash(t, 1, c.dir, "ci/pipeline.sh plan"); !strings.Contains(out, want) {
+			t.Errorf("after %s:\n%s", change, out)
+		}
+		c.bash(t, 0, c.dir, "test ! -e $"+playCalls+`; test -z "$(git ls-remote origin 'refs/clusterctl-plans/*')"`)
+	}
+}
+
+func TestPipelineGivesEveryJobThePulumiOfTheCache(t *testing.T) {
+	c := newCheckout(t, "0")
+	c.env = append(c.env, playInBucket+"=1", playScript+`=test -e "$CLUSTERCTL_CACHE/pulumi/bin/pulumi"; test "$PULUMI_CREDENTIALS_PATH" = "$HOME"; touch "$CLUSTERCTL_CACHE/$NAME"`)
+	const onRunner = `unset CLUSTERCTL_CACHE XDG_CACHE_HOME; export HOME=$PWD/../home; `
+	c.bash(t, 0, c.dir, onRunner+`install -D /dev/null ~/.cache/clusterctl/pulumi/bin/pulumi; for job in plan drift backup audit; do NAME=$job ci/pipeline.sh $job; done; rm plan.md`)
+	c.request(t, "echo '# reviewed' >>clusters/dev.yaml")
+	if out := c.bash(t, 0, c.dir, onRunner+"NAME=request ci/pipeline.sh plan >/dev/null; ls ~/.cache/clusterctl ~/.cache/clusterctl/pulumi/bin | grep -v :"); out != "audit\nbackup\ndrift\nplan\npulumi\n\npulumi\n" {
+		t.Errorf("the cache has\n%s", out)
+	}
+}
+
+// playBackups prints the list of backups as the real command does.
+func playBackups() int {
+	var list view.Backups
+	for path := range strings.FieldsSeq(os.Getenv(playListing)) {
+		list.Backups = append(list.Backups, view.Backup{Path: path})
+	}
+	if view.NewOutput(os.Stdout, view.JSON).Backups(list, time.Now()) != nil {
+		return 99
+	}
+	return 0
+}
+
+func TestPipelineDeletesOnlyUploadedSnapshots(t *testing.T) {
+	const local, uploaded = "clusters/.clusterctl/dev/backups/etcd-1.db", " s3://backups/dev/etcd-1.db.age"
+	for name, row := range map[string]struct {
+		listed         string
+		result, wanted int
+		kept           bool
+	}{
+		"Uploaded":            {local + uploaded, 0, 0, false},
+		"UploadedAndFailed":   {local + uploaded, exitUnreachable, exitUnreachable, false},
+		"NoBucket":            {local, 0, 1, true},
+		"UploadFailed":        {local + " s3://backups/dev/etcd-0.db.age", exitUnreachable, exitUnreachable, true},
+		"SameNameInOtherSpec": {"clusters/.clusterctl/prod/backups/etcd-1.db" + uploaded, 0, 1, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCheckout(t, fmt.Sprint(row.result))
+			c.env = append(c.env, playListing+"="+row.listed, playScript+"=mkdir -p clusters/.clusterctl/dev/backups; touch clusters/.clusterctl/dev/backups/etcd-1.db{,.json,.state.age}")
+			out := c.bash(t, row.wanted, c.dir, "ci/pipeline.sh backup")
+			want := ""
+			if row.kept {
+				want = "../state/clusterctl/dev/backups/etcd-1.db\n../state/clusterctl/dev/backups/etcd-1.db.json\n../state/clusterctl/dev/backups/etcd-1.db.state.age\n"
+			}
+			if got := c.bash(t, 0, c.dir, "find .. -name 'etcd-1*' | LC_ALL=C sort"); got != want || strings.Contains(out, "kept the snapshot") != row.kept {
+				t.Errorf("the runner has\n%safter\n%s", got, out)
+			}
+		})
+	}
+}
+
+func TestPipelineSavesTheStateOfARunThatDoesNotStop(t *testing.T) {
+	c := newCheckout(t, "0")
+	c.bash(t, 0, c.dir, "ci/pipeline.sh rotate")
+	c.env = append(c.env, playScript+"=kill -KILL $JOB; sleep 600")
+	out := c.bash(t, 0, c.dir, "ci/pipeline.sh rotate || true; STOP_SECONDS=0.2 ci/pipeline.sh save-state")
+	if got := c.pushed(t); !strings.Contains(out, "killing clusterctl") || !strings.Contains(got, "journal.jsonl") {
+		t.Errorf("pushed\n%s\nafter\n%s", got, out)
+	}
 }
 
 func TestPipelineRunsNoProxyCommandThatARequestChanged(t *testing.T) {
@@ -96,7 +173,7 @@ func TestPipelineWritesNoSecretThroughALinkOfARequest(t *testing.T) {
 }
 
 func TestPipelineStopsClusterctlAndLeavesNoSecret(t *testing.T) {
-	const writes = `test -s clusters/secrets/token; cd clusters/.clusterctl/dev; echo >admin.kubeconfig; echo >backups/new.db; `
+	const writes = `test -s clusters/secrets/token; cd clusters/.clusterctl/dev; echo >admin.kubeconfig; echo >backups/.incomplete; `
 	for name, cancel := range map[string]string{
 		"NoCancel": "", "GitHub": "kill -INT $JOB; kill -TERM $JOB", "GitLab": "kill -TERM -- -$JOB", "Kill": "kill -KILL $JOB",
 	} {
@@ -190,6 +267,7 @@ func TestPipelineConfigurations(t *testing.T) {
 		"jobs run one at a time":             up.Group != "" && gitlab["rotate"].Group == up.Group && gitlab["repair"].Group == up.Group && gitlab["drift"].Group == up.Group,
 		"time remains to save the state":     run.Steps[1].Minutes+20 <= run.Minutes && script > 0 && script+20*time.Minute <= up.Timeout,
 		"the deadline precedes the timeout":  deadline(run.Steps[1].Env)+time.Hour <= time.Duration(run.Steps[1].Minutes)*time.Minute && deadline(up.Variables)+time.Hour <= script,
+		"a cancel leaves time for the state": run.Steps[2].Env["STOP_SECONDS"] == "${{ job.status == 'cancelled' && 180 || 480 }}",
 		"every file of a spec starts up":     slices.Equal(github.On.Push.Paths, []string{"clusters/**", "ci/**", "!clusters/.clusterctl/**"}),
 		"every schedule on GitHub has a job": !unknownSchedule,
 	} {

@@ -79,10 +79,10 @@ func (o pipelineOptions) run(ctx context.Context, streams Streams, name string) 
 	}
 	text.WriteString("\nSecrets:\n")
 	for _, s := range append(needs.Secrets, forge.Secrets...) {
-		text.WriteString("  " + s.Name + "\t" + s.Content + "\n")
+		text.WriteString("  " + forge.SecretName(s) + "\t" + s.Content + "\n")
 	}
 	text.WriteString("\nNext steps:\n")
-	for i, step := range forge.Steps {
+	for i, step := range forge.NextSteps(needs) {
 		fmt.Fprintf(&text, "  %d. %s\n", i+1, step)
 	}
 	table := tabwriter.NewWriter(streams.Out, 0, 0, 2, ' ', 0)

@@ -33,11 +33,11 @@ func pipelineRepository(t *testing.T, text string) func(code int, args string, s
 	}
 }
 
-func encryptedState(t *testing.T) string {
+func stateAndBackups(t *testing.T) string {
 	t.Helper()
 	key, err := age.GenerateX25519Identity()
 	noError(t, err)
-	return "  state: {ageRecipients: [" + key.Recipient().String() + "]}\n"
+	return "  state: {ageRecipients: [" + key.Recipient().String() + "]}\n  etcd: {backupBucket: {bucket: backups}}\n"
 }
 
 func TestPipelineInitWritesTheSecretsOfTheSpecs(t *testing.T) {
@@ -51,15 +51,17 @@ spec:
   registries:
   - {name: a.example, servers: [{url: "https://a.example", credentials: {username: a, passwordPath: "secrets/it's $a"}}]}
   - {name: b.example, servers: [{url: "https://b.example", credentials: {username: b, passwordVariable: MIRROR_PASSWORD}}]}
-`+encryptedState(t))
+  - {name: c.example, servers: [{url: "https://c.example", credentials: {username: c, passwordVariable: GITHUB_TOKEN}}]}
+`+stateAndBackups(t))
 	initialize(exitUsage, "jenkins", "must be github or gitlab")
 	initialize(exitUsage, "github --sha256 1", "64 hexadecimal digits")
 	initialize(exitUsage, "github", "clusters/dev.yaml: the state is not in a bucket; set spec.state.s3, or add --state-in-git")
 	initialize(0, "github --state-in-git", "FILE_SECRETS_IT_S_A the content of clusters/secrets/it's $a", "MIRROR_PASSWORD", "CLUSTERCTL_SUDO_PASSWORD",
-		"save their SSH host keys as clusters/known_hosts", "to keep them, set spec.etcd.backupBucket", "push a bundle to a registry, and set spec.bundle",
+		"save their SSH host keys as clusters/known_hosts", "SPEC_GITHUB_TOKEN the value for", "push a bundle to a registry, and set spec.bundle",
 		"add it to .gitignore before you commit", "name your default branch in the workflow's push trigger")
 	workflow, err := os.ReadFile(".github/workflows/clusters.yaml")
-	if noError(t, err); !strings.Contains(string(workflow), "          MIRROR_PASSWORD: ${{ secrets.MIRROR_PASSWORD }}\n") || strings.Contains(string(workflow), "AWS") {
+	if noError(t, err); !strings.Contains(string(workflow), "          MIRROR_PASSWORD: ${{ secrets.MIRROR_PASSWORD }}\n") ||
+		!strings.Contains(string(workflow), " GITHUB_TOKEN: ${{ secrets.SPEC_GITHUB_TOKEN }}\n") || strings.Contains(string(workflow), "REGISTRY_CONFIG") {
 		t.Errorf("the workflow is\n%s", workflow)
 	}
 	out, err := exec.CommandContext(t.Context(), "bash", "-ec", `test -x ci/pipeline.sh; eval "$(sed '/^)/q' ci/pipeline.sh)"; printf '%s\n' "$url" "${secret_files[@]}"`).CombinedOutput()
@@ -84,10 +86,14 @@ func TestPipelineInitCoversTheClouds(t *testing.T) {
 	for provider, secret := range map[string]string{"aws": "AWS_SECRET_ACCESS_KEY", "gcp": "GOOGLE_CREDENTIALS_JSON", "vsphere": "VSPHERE_PASSWORD"} {
 		t.Run(provider, func(t *testing.T) {
 			text := string(spec.Example(provider))
-			pipelineRepository(t, text)(exitUsage, "gitlab", "create a key with age-keygen, and list its public key in spec.state.ageRecipients",
+			const registry = "  registries: [{name: a.example, servers: [{url: 'https://a.example', credentials: {username: a, passwordVariable: PUSH_TOKEN}}]}]\n"
+			pipelineRepository(t, text+registry)(exitUsage, "gitlab", "the jobs' etcd snapshots have no bucket; set spec.etcd.backupBucket",
+				"names PUSH_TOKEN, which the pipeline uses itself; choose another variable",
+				"create a key with age-keygen, and list its public key in spec.state.ageRecipients",
 				"set the provider's backend to a bucket or a Pulumi service", "set the provider's keyPath to ~/.ssh/id_ed25519")
 			text = strings.Replace(text, "\n    "+provider+":\n", "\n    "+provider+":\n      backend: https://pulumi.example\n      keyPath: ~/.ssh/id_ed25519\n", 1)
-			pipelineRepository(t, text+encryptedState(t))(0, "gitlab --state-in-git", secret, "PULUMI_ACCESS_TOKEN", "PULUMI_CONFIG_PASSPHRASE", "SSH_PRIVATE_KEY", "PUSH_TOKEN")
+			pipelineRepository(t, text+stateAndBackups(t))(0, "gitlab --state-in-git", secret, "PULUMI_ACCESS_TOKEN", "PULUMI_CONFIG_PASSPHRASE", "SSH_PRIVATE_KEY", "PUSH_TOKEN",
+				"3. Install the Pulumi CLI, version 3.174.0 or later")
 		})
 	}
 	pipelineRepository(t, string(spec.Example("local")))(exitUsage, "github", "a pipeline cannot manage a local cluster")

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 
 	"clusterctl/examples"
+	"clusterctl/provision/cloud/engine"
 	"clusterctl/provision/remedy"
 )
 
@@ -38,6 +40,24 @@ func Forges() []Forge {
 	}
 }
 
+// SecretName returns the name under which the user creates a secret. GitHub reserves the prefix GITHUB_, in any case.
+func (f Forge) SecretName(s Secret) string {
+	if f.Name == "github" && strings.HasPrefix(strings.ToUpper(s.Name), "GITHUB_") {
+		return "SPEC_" + s.Name
+	}
+	return s.Name
+}
+
+// NextSteps returns what the user must do after the files are written.
+func (f Forge) NextSteps(n Needs) []string {
+	if !n.Pulumi {
+		return f.Steps
+	}
+	const afterRunner = 2
+	return slices.Insert(slices.Clone(f.Steps), afterRunner,
+		"Install the Pulumi CLI, version "+engine.OldestCLI+" or later, on the runner's PATH: https://www.pulumi.com/docs/install")
+}
+
 // AuditExceptions is the generated file whose content belongs to the user.
 const AuditExceptions = "ci/audit-ignore.yaml"
 
@@ -54,7 +74,7 @@ type File struct {
 func Files(forge Forge, archive Archive, secrets []Secret) ([]File, error) {
 	var variables, files strings.Builder
 	for _, s := range secrets {
-		fmt.Fprintf(&variables, "          %s: ${{ secrets.%[1]s }}\n", s.Name)
+		fmt.Fprintf(&variables, "          %s: ${{ secrets.%s }}\n", s.Name, forge.SecretName(s))
 		if s.File != "" {
 			fmt.Fprintf(&files, "  %s\n", remedy.Word(s.Name+" "+s.File))
 		}

@@ -27,6 +27,7 @@ type Secret struct {
 type Needs struct {
 	Secrets  []Secret
 	Warnings []string
+	Pulumi   bool // the runner needs the Pulumi CLI
 }
 
 const defaultSSHKey = "~/.ssh/id_ed25519"
@@ -43,9 +44,7 @@ func NeedsOf(specs []*spec.Cluster, stateInGit bool) (Needs, error) {
 		for _, input := range c.SecretInputs() {
 			n.addInput(c, input)
 		}
-		if c.Spec.Etcd.BackupBucket == nil && c.Spec.Etcd.External == nil {
-			n.warn("%s: the backup job keeps no snapshot; %s", c.Path, remedy.Text("to keep them, set spec.etcd.backupBucket"))
-		}
+		n.Pulumi = n.Pulumi || c.Spec.Provider.Cloud() != nil
 	}
 	if len(reasons) > 0 {
 		return n, &remedy.RefusedError{Reasons: reasons}
@@ -66,9 +65,18 @@ func problems(c *spec.Cluster, stateInGit bool) (out []string) {
 	}
 	add(s.State.S3 == nil && !stateInGit, "the state is not in a bucket", "set spec.state.s3, or add --state-in-git")
 	add(len(s.State.AgeRecipients) == 0, "the state is not encrypted", "create a key with age-keygen, and list its public key in spec.state.ageRecipients")
+	add(s.Etcd.BackupBucket == nil && s.Etcd.External == nil, "the jobs' etcd snapshots have no bucket", "set spec.etcd.backupBucket")
+	for _, in := range c.SecretInputs() {
+		add(slices.Contains(ownVariables(), in.Variable), fmt.Sprintf("%s names %s, which the pipeline uses itself", in.Field, in.Variable), "choose another variable")
+	}
 	add(cloud != nil && (cloud.Backend == "" || strings.HasPrefix(cloud.Backend, "file:")), "a job would lose the Pulumi state", "set the provider's backend to a bucket or a Pulumi service")
 	add(cloud != nil && cloud.KeyPath == "", "a job would lose the generated SSH key", "set the provider's keyPath to ~/.ssh/id_ed25519")
 	return out
+}
+
+// ownVariables are the variables that the pipeline sets, or hides from clusterctl.
+func ownVariables() []string {
+	return []string{"PUSH_TOKEN", "COMMENT_TOKEN", "PUSH_URL", "JOB", "COMMIT", "MERGE_REQUEST", "REQUEST_REF", "DEADLINE_MINUTES"}
 }
 
 // addCredentials adds the secrets that no field of the spec names.

@@ -57,9 +57,21 @@ install_credentials() {
     printf '%s\n' "${!name}" | install -D -m 600 /dev/stdin "$path"
     unset "$name"
   done
+  [ ! -L clusters/known_hosts ] || fail "clusters/known_hosts must not be a symbolic link"
   [ ! -f clusters/known_hosts ] || install -D -m 600 clusters/known_hosts "$work/.ssh/known_hosts"
   # GitHub passes a missing secret as an empty variable, which Pulumi would use as the passphrase.
   [ -n "${PULUMI_CONFIG_PASSPHRASE:-}" ] || unset PULUMI_CONFIG_PASSPHRASE
+}
+
+# Bundles and Pulumi's CLI and plugins are large and hold no secret, so they stay in the runner's cache.
+# A request's plan gets only Pulumi from there, so that it cannot leave a chart or a bundle for a later job.
+use_cache() {
+  export CLUSTERCTL_CACHE=${CLUSTERCTL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/clusterctl}
+  export PULUMI_CREDENTIALS_PATH=$work # Pulumi would save its access token in the cache.
+  [ -n "${REQUEST_REF:-}" ] || return 0
+  mkdir -p "$CLUSTERCTL_CACHE/pulumi" "$work/cache"
+  ln -s "$(realpath "$CLUSTERCTL_CACHE/pulumi")" "$work/cache/pulumi"
+  CLUSTERCTL_CACHE=$work/cache
 }
 
 # Runs clusterctl in its own process group, so that it gets exactly one signal. A second one would end it at once.
@@ -77,22 +89,59 @@ clusterctl() {
 }
 
 # Asks a running clusterctl to stop, and waits until it has saved its state.
+# The runner kills a job that takes too long, so clusterctl is killed first. The next run continues its work.
 stop_clusterctl() {
+  local seconds=${STOP_SECONDS:-480}
   if [ -e "$work/pid" ] && ! flock --nonblock "$work/running" true; then
     mv "$work/pid" "$work/stopping"
     kill -TERM "$(cat "$work/stopping")" || true
   fi
-  flock --timeout 480 "$work/running" true || echo "clusterctl has not stopped after 8 minutes" >&2
+  if ! flock --timeout "$seconds" "$work/running" true && [ -e "$work/stopping" ]; then
+    echo "killing clusterctl, which has not stopped after $seconds seconds" >&2
+    kill -KILL -- "-$(cat "$work/stopping")" || true
+    rm "$work/stopping"
+  fi
 }
 
-# Deletes the credentials, and the kubeconfigs and snapshots that the job has written.
+# Prints the etcd snapshots that the job has written.
+new_snapshots() { [ ! -d "$state" ] || find "$state" -type f -newer "$work/started" -path "$state/*/backups/*.db"; }
+
+# Deletes the job's snapshots that are also in their cluster's bucket. Fails if any other remains.
+delete_uploaded_snapshots() {
+  local spec snapshot
+  [ -n "$(new_snapshots)" ] || return 0
+  find_specs || return
+  for spec in "${specs[@]}"; do
+    clusterctl etcd backups "$spec" -o json >"$work/backups" || continue
+    for snapshot in $(new_snapshots); do
+      if grep -qF "$snapshot\"" "$work/backups" && grep -qE "\"s3://.*/${snapshot##*/}(\.age)?\"" "$work/backups"; then
+        rm -f "$snapshot" "$snapshot".*
+      fi
+    done
+  done
+  [ -z "$(new_snapshots)" ]
+}
+
+# Moves the job's remaining snapshots out of the checkout, which the next job cleans.
+keep_snapshots() {
+  local snapshot kept
+  for snapshot in $(new_snapshots); do
+    kept=${XDG_STATE_HOME:-$HOME/.local/state}/clusterctl/${snapshot#"$state"/}
+    install -d -m 700 "${kept%/*}" && mv "$snapshot"* "${kept%/*}" || return
+    echo "kept the snapshot $kept on this runner, because no upload is confirmed; check spec.etcd.backupBucket" >&2
+  done
+}
+
+# Deletes the credentials, and the kubeconfigs and incomplete snapshots that the job has written.
 clean_up() {
+  local unwanted=(-name '*.kubeconfig' -o -path "$state/*/backups/*")
   [ -L "$work_link" ] || return 0
   work=$(readlink "$work_link")
   if [ -d "$work" ]; then
     stop_clusterctl
     xargs -d '\n' rm -f -- <"$work/written"
-    [ ! -d "$state" ] || find "$state" -type f -newer "$work/started" \( -name '*.kubeconfig' -o -path "$state/*/backups/*" \) -delete
+    keep_snapshots || unwanted=(-name '*.kubeconfig')
+    [ ! -d "$state" ] || find "$state" -type f -newer "$work/started" \( "${unwanted[@]}" \) -delete
     rm -rf "$work"
   fi
   rm "$work_link"
@@ -194,6 +243,8 @@ check_out_request() {
   merge FETCH_HEAD "the request"
   merged=$(git rev-parse HEAD)
   git reset --quiet --hard "$tip"
+  git diff --name-only --exit-code "$tip" "$merged" -- "$state" >&2 ||
+    fail "the request changes these files of the state, which a plan cannot show; review that change, and merge it in a separate request"
   git checkout --quiet --no-overlay "$merged" -- clusters ":(exclude)$state"
 }
 
@@ -250,6 +301,15 @@ apply_plan() {
   load_plan && find_specs && clusterctl up "${specs[@]}" --plan "$work/plan.json" --yes --fail-fast "${arguments[@]}"
 }
 
+# A runner's disk is no backup, so a snapshot that is only there fails the job.
+finish() {
+  local code=$?
+  delete_uploaded_snapshots || [ "$code" -ne 0 ] || code=1
+  trap "" INT TERM
+  clean_up
+  exit "$code"
+}
+
 case $job in
 check | plan | up | drift | backup | rotate | repair | audit | save-state) ;;
 *)
@@ -270,7 +330,7 @@ if [ "$job" != check ]; then
   git diff --quiet "$started_at" HEAD -- ci || exec ci/pipeline.sh "$job"
 fi
 trap 'trap "" INT TERM; canceled=yes; [ -z "$work" ] || stop_clusterctl' INT TERM
-trap 'trap "" INT TERM; clean_up' EXIT
+trap finish EXIT
 install_clusterctl
 case $job in
 plan)
@@ -280,11 +340,12 @@ plan)
   ;;
 up | rotate | repair)
   remote push --dry-run "+HEAD:refs/heads/$state_branch" || fail "this job could not save the state: check PUSH_TOKEN"
-  # Bundles are large and hold no secret, so they stay in the runner's cache.
-  export CLUSTERCTL_CACHE=${CLUSTERCTL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/clusterctl}
   ;;
 esac
-[ "$job" = check ] || install_credentials
+if [ "$job" != check ]; then
+  use_cache
+  install_credentials
+fi
 
 case $job in
 check) clusterctl spec validate clusters/ ;;

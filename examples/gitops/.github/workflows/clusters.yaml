@@ -74,6 +74,9 @@ jobs:
         run: exec ci/pipeline.sh "$JOB"
       - name: Save the state and clean up
         if: always() # A failed run can change the state too.
+        env: # GitHub kills a canceled job after five minutes.
+          STOP_SECONDS: ${{ job.status == 'cancelled' && 180 || 480 }}
+          RETRY_SECONDS: ${{ job.status == 'cancelled' && 15 || 60 }}
         run: exec ci/pipeline.sh save-state
       - name: Publish the plan
         if: always()
