@@ -56,10 +56,16 @@ func addresses(hosts []inventory.Host) []string {
 	return slices.Compact(out)
 }
 
+// nodeExporterPort is where the Prometheus node exporter serves the hosts' backup and certificate metrics.
+const nodeExporterPort = 9100
+
 // peerPorts lists the ports that only the cluster's hosts may reach. A control plane keeps etcd's ports open, because its
 // member still runs while etcd moves to dedicated hosts.
 func peerPorts(n components.Node) []port {
 	out := []port{tcpPort(components.TransferPort)}
+	if n.Spec.Spec.ControlPlane.ExposeMetrics {
+		out = append(out, tcpPort(nodeExporterPort))
+	}
 	if n.Host.Role != inventory.Worker {
 		if !RestrictsEtcd(n) {
 			out = append(out, tcpPort(components.EtcdClientPort), tcpPort(components.EtcdPeerPort))

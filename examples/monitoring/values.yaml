@@ -8,6 +8,12 @@ kubeControllerManager: *scraped-below
 kubeScheduler: *scraped-below
 kubeProxy: *scraped-below
 
+defaultRules:
+  disabled:
+    # This alert fires for client certificates with less than a day left. Those of "clusterctl kubeconfig --user" last 8 hours.
+    # rules.yaml has alerts for the cluster's own certificates.
+    KubeClientCertificateExpiration: true
+
 prometheus:
   prometheusSpec:
     # Load rules.yaml, whatever the release is called.

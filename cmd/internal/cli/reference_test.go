@@ -216,7 +216,7 @@ func portsReference(t *testing.T, p *referencePage) {
 		"- Without a bastion, `access.sshFrom` connects to port 22 of each host.\n"+
 		"- The VXLAN port is for flannel. Cilium and Calico have [their own ports](../guides/cni.md#ports-and-hosts). For another CNI, set `network.ports`.\n"+
 		"- With `addons.loadBalancer`, nodes reach each other on TCP and UDP port 7946.\n"+
-		"- With `controlPlane.exposeMetrics`, nodes reach etcd on TCP port 2381, and control planes on 10257 and 10259.\n"+
+		"- With `controlPlane.exposeMetrics`, nodes reach etcd on TCP port 2381, control planes on 10257 and 10259, and every host's node exporter on 9100.\n"+
 		"- Outbound traffic is not restricted. The AWS cloud controller calls EC2 and Elastic Load Balancing over HTTPS,\n"+
 		"  and opens node ports for the load balancers that it creates.",
 		"## Local ports", "These TCP ports must be free on the host. By default they need no firewall rule.")

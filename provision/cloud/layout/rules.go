@@ -59,6 +59,9 @@ func Rules(s *spec.Cluster, access spec.CloudAccess, balanced bool) []Rule {
 		for _, from := range []Peer{ControlPlanes, Workers} {
 			out = append(out, tcp(from, ControlPlanes, 2381, "etcd metrics"), tcp(from, EtcdHosts, 2381, "etcd metrics"),
 				tcp(from, ControlPlanes, 10257, "controller manager metrics"), tcp(from, ControlPlanes, 10259, "scheduler metrics"))
+			for _, to := range []Peer{ControlPlanes, EtcdHosts, Workers} {
+				out = append(out, tcp(from, to, 9100, "node exporter"))
+			}
 		}
 	}
 	if balanced {
