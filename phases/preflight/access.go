@@ -183,6 +183,7 @@ func assigned(m machine, want netip.Addr) []Finding {
 	case !ok:
 		return failure("in the spec, set the host's privateAddress to an address that the other hosts can reach",
 			"the host does not have its configured IP address on any interface: expected %s, has %s", want, m.report.Addresses)
+	case m.spec().Provider.AWS != nil || m.spec().Provider.GCP != nil: // These clouds serve an instance's fixed address by DHCP.
 	case have.Dynamic && (m.controlPlane() || m.member()):
 		return warning("reserve the address in the DHCP server, or configure it statically",
 			"the host's IP address %s on interface %s is assigned by DHCP; this host fails if the address changes", want, have.Interface)
