@@ -133,7 +133,7 @@ func describeEvictions(restarted []kube.Workload, strategies map[kube.Workload]k
 		return nil
 	}
 	return []string{"these workloads do not roll by themselves, so the restart evicts their pods one node at a time: " + listed(manual) +
-		"; the run waits for a new pod that needs a manual step, such as unsealing"}
+		"; a new pod of an OnDelete workload gets its current template, including staged changes; the run waits for a new pod that needs a manual step, such as unsealing"}
 }
 
 // afterTrustLag extends the check that the CA is published. If pods must restart, it passes only after kube.TrustLag,
