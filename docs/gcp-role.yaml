@@ -79,6 +79,7 @@ includedPermissions:
 - compute.regionHealthChecks.useReadOnly
 - compute.regionOperations.get
 - compute.regions.get
+- compute.regions.list
 - compute.routers.create
 - compute.routers.delete
 - compute.routers.get

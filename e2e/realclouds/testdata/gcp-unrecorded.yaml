@@ -27,6 +27,7 @@ includedPermissions:
 - compute.machineTypes.get
 - compute.projects.get
 - compute.regions.get
+- compute.regions.list
 - resourcemanager.projects.get
 # Granted with their regional counterparts. Only a real project can show whether they are needed.
 - compute.healthChecks.create
