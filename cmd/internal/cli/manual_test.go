@@ -186,6 +186,9 @@ func validateSnippet(t *testing.T, snippet map[string]any) error {
 		if err := yaml.Unmarshal(spec.Example(provider), &starter); err != nil {
 			t.Fatal(err)
 		}
+		if aws, ok := starter["spec"].(map[string]any)["provider"].(map[string]any)["aws"].(map[string]any); ok {
+			delete(aws, "bastion") // A snippet may choose access without a bastion.
+		}
 		overlayYAML(starter, snippet)
 		text, err := yaml.Marshal(starter)
 		if err != nil {

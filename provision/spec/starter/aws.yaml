@@ -6,6 +6,7 @@
 #
 # Omitted fields use their defaults; "clusterctl spec schema" describes them all.
 # Replace the example address range with the range that you connect from.
+# This cluster fits the quotas of a new account. It is not highly available.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:
@@ -24,19 +25,23 @@ spec:
       access:
         # Ranges that may connect to SSH and to the API.
         sshFrom: [198.51.100.0/24]
-      # controlPlane:
-      #   instanceType: m6i.large
-      # workers:
-      #   instanceType: m6i.large
+      # An account on the Free plan allows these instance types. Each has 2 vCPUs.
+      bastion:
+        instanceType: t3.micro
+      controlPlane:
+        instanceType: m7i-flex.large
+      workers:
+        instanceType: m7i-flex.large
 
-  # Machines that run etcd, the API server and the controllers: 1, 3 or 5.
+  # Machines that run etcd, the API server and the controllers: 1, 3 or 5. Use 3 in production.
   controlPlane:
-    replicas: 3
+    replicas: 1
 
-  # Pools of machines that run pods only.
+  # Pools of machines that run pods only. While there are none, pods run on the control plane.
   workers:
     - name: default
-      replicas: 3
+      # A worker needs more than the default quota of 5 vCPUs. See docs/providers/aws.md.
+      replicas: 0
       # To stop idle machines, use autoscaling instead of replicas. For data disks, workload identity
       # and proxy commands, see examples/aws-production.yaml.
 

@@ -6,6 +6,7 @@
 #
 # Omitted fields use their defaults; "clusterctl spec schema" describes them all.
 # Replace the example address range with the range that you connect from.
+# This cluster fits the quotas of a new account. It is not highly available.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:
@@ -29,19 +30,20 @@ spec:
       cloudController: {}
       # Nodes pull images from the project's Artifact Registry.
       artifactRegistry: true
-      # controlPlane:
-      #   machineType: n2-standard-2
-      # workers:
-      #   machineType: n2-standard-2
+      # Each machine has 2 vCPUs. A free trial allows 8, including the bastion's.
+      controlPlane:
+        machineType: e2-standard-2
+      workers:
+        machineType: e2-standard-2
 
-  # Machines that run etcd, the API server and the controllers: 1, 3 or 5.
+  # Machines that run etcd, the API server and the controllers: 1, 3 or 5. Use 3 in production.
   controlPlane:
-    replicas: 3
+    replicas: 1
 
   # Pools of machines that run pods only.
   workers:
     - name: default
-      replicas: 3
+      replicas: 2
       # To stop idle machines, use autoscaling instead of replicas. For data disks, workload identity
       # and proxy commands, see examples/gcp-production.yaml.
 
