@@ -73,7 +73,8 @@ func example(t *testing.T, cloud string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	base, _, _ := strings.Cut(string(text), "\n  addons:\n") // the hosts cannot pull the CSI driver
+	base, _, _ := strings.Cut(string(text), "\n  addons:\n")          // the hosts cannot pull the CSI driver
+	base = strings.ReplaceAll(base, "198.51.100.0/24", "10.9.0.0/16") // up refuses the example's range
 	out := harness.Replace(t, base, "\n  name: "+cloud+"\n", "\n  name: e2e-"+cloud+"\n")
 	return harness.Replace(t, out, "    - name: default\n      replicas: 2\n", "    - name: default\n      replicas: 1\n")
 }

@@ -184,7 +184,7 @@ func TestAWSExistingVPC(t *testing.T) {
 	i.converge(t)
 	s.wantRecord(t, "api.example.test.")
 	i.refuses(t, "internalAPI: false", "internalAPI: true", "load balancer dev-api")
-	i.refuses(t, "198.51.100.0/24", "203.0.113.0/24", "lock you out")
+	i.refuses(t, "10.9.100.0/24", "203.0.113.0/24", "lock you out")
 
 	t.Run("EBSDriver", func(t *testing.T) {
 		node := csiNode{"dev-cp-1", s.instance(t, "dev-cp-1").ID, corev1.LabelTopologyZone, "eu-central-1a"}

@@ -112,7 +112,7 @@ func gcpLifecycle(t *testing.T, s *simulator) {
 	_, err = s.call(http.MethodPost, changes, `{"deletions": `+foreign+`}`, nil)
 	must(t, err)
 	i.refuses(t, "internalAPI: false", "internalAPI: true", "dev-api")
-	i.refuses(t, "198.51.100.0/24", "203.0.113.0/24", "lock you out")
+	i.refuses(t, "10.9.100.0/24", "203.0.113.0/24", "lock you out")
 
 	t.Log("changed label, larger etcd disk, stopped bastion, reclaimed spot worker")
 	const instances = "/projects/my-project/zones/europe-west3-a/instances/"

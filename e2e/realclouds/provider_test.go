@@ -82,7 +82,7 @@ func newInfrastructure(t *testing.T, s *simulator, f *specFile) infrastructure {
 			return 0
 		}
 		if !strings.Contains(session.Command, layout.ProofsPath) {
-			_, _ = fmt.Fprintln(session.Stdout, "198.51.100.7 50000 10.0.0.1 22") // SSH_CONNECTION
+			_, _ = fmt.Fprintln(session.Stdout, "10.9.100.7 50000 10.0.0.1 22") // SSH_CONNECTION
 			return 0
 		}
 		requests, err := s.requests()

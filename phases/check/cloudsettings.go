@@ -30,6 +30,9 @@ func CloudSettings(c *spec.Cluster) (out []finding.Finding) {
 	if s.Provider.GCP != nil && s.Provider.CloudControlled() && s.Network.KubeProxy == "none" && !network.ServesProxyHealth(s) {
 		warn("Google's load balancers probe port 10256 on each node, which kube-proxy would serve", "make the replacement of kube-proxy serve that port")
 	}
+	if c.FailsBalancerChecks() {
+		warn("the health checks of an AWS load balancer do not support TLS 1.3, so it also sends requests to failed API servers", "remove tls-min-version from spec.kubernetes.apiServerArgs")
+	}
 	if !c.UsesCloudStorage() {
 		return out
 	}

@@ -18,8 +18,11 @@ import (
 
 // guard refuses spec changes that would break a running cluster or lock the operator out of it.
 func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) error {
-	if err := refuseExisting(k, steps); err != nil || len(k.cluster.Seen.Machines) == 0 {
+	if err := refuseExisting(k, steps); err != nil {
 		return err
+	}
+	if len(k.cluster.Seen.Machines) == 0 {
+		return refuseCreation(k)
 	}
 	if err := refusePermanent(k, steps); err != nil {
 		return err

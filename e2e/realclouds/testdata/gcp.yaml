@@ -16,7 +16,7 @@ spec:
       user: root
       tags: {environment: test}
       access:
-        sshFrom: [198.51.100.0/24]
+        sshFrom: [10.9.100.0/24]
         internalAPI: false
         nodeToNodePorts: [tcp/10250]
         additionalRules: [{ports: [udp/30000-32767, icmp], from: [10.0.0.0/8], to: [workers]}]
