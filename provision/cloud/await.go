@@ -213,6 +213,9 @@ func (p *Provider) learn(
 		}
 		return err
 	})
+	if _, silent := errors.AsType[*host.UnreachableError](err); silent && ctx.Err() == nil {
+		return withLikelyCauses(k, h, err)
+	}
 	if err != nil && (!isExit(err) || ctx.Err() != nil) {
 		return err
 	}
@@ -228,6 +231,18 @@ func (p *Provider) learn(
 	}
 	p.opts.Log.Debug("host key learned", "host", h.Name, "key", ssh.FingerprintSHA256(key))
 	return keys.add(address, key, id, p.writeKnownHosts)
+}
+
+// withLikelyCauses adds to the error of a new machine that never accepted a login.
+func withLikelyCauses(k known, h inventory.Host, err error) error {
+	u, _ := errors.AsType[*host.UnreachableError](err)
+	switch {
+	case k.cluster.Spec.Spec.Provider.VSphere != nil:
+		return remedy.With(err, "check in the machine's console that cloud-init ran; a template that was installed from an ISO needs \"cloud-init clean\"")
+	case h.SSH.Bastion == nil && h.SSH.Proxy == nil && !u.Cause.Rejected():
+		return remedy.With(err, "check that %s.access.sshFrom includes the address that you connect from", k.kind.field)
+	}
+	return remedy.With(err, "check in the machine's console output that the image booted and ran its first-boot script")
 }
 
 // beginning is the first 64 KiB of what is written to it: nobody knows yet who sends it.
