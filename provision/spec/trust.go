@@ -96,6 +96,7 @@ func usesOf(path string) []use {
 			route += fmt.Sprintf(" through %s:%d", h.Bastion.Address, cmp.Or(h.Bastion.Port, 22))
 		}
 		out = append(out, use{effect: sendsHostSecrets, field: "host", value: route})
+		out = append(out, c.hostKeyUses(h.SSHSettings, h.Address, route)...)
 		if h.SudoPassword {
 			out = append(out, use{effect: sendsLogin, field: "sudoPassword", value: route})
 		}
@@ -117,6 +118,8 @@ func (t *trust) refusals(path string) (out []string) {
 		switch {
 		case u.effect == readsFile:
 			reason = t.fileRefusal(u)
+		case u.effect == acceptsHostKey:
+			reason = t.hostKeyRefusal(u)
 		case t.permitted[u], u.effect == sendsHostSecrets && !privateUnits:
 			reason = ""
 		case u.effect == sendsHostSecrets, u.field == "sudoPassword":
