@@ -96,7 +96,7 @@ var layers = []struct {
 	{"phases/finding", nil},
 	{"phases/plan", []string{"components/resource", "provision/inventory"}},
 	{"phases/state/bucket", []string{"phases/state"}},
-	{"phases/state", []string{"components/release", "pki", "provision/event", "provision/file", "provision/inventory"}},
+	{"phases/state", []string{"components/release", "pki", "provision/event", "provision/file", "provision/inventory", "provision/spec"}},
 	{"phases/health", []string{"provision/event", "provision/fanout"}},
 	{"phases/etcdapi", []string{"phases/finding", "provision/fanout"}},
 	{"phases/kube", []string{"components/autoscaler/scaling", "components/resource", "components/resource/diff", "pki", "provision/fanout"}},
