@@ -55,7 +55,8 @@ func (c *command) probe() {
 		}
 	}
 	c.grep(slices.Concat(c.below("/proc/sys"), c.below(stateDir+"units"), c.below(stateDir+"reloads"), c.below(stateDir+"artifacts"))...)
-	c.grep(stateDir+"installed", stateDir+"identity.json", "/etc/kubernetes/pki/ca.crt", unitDir+apiServer, unitDir+manager, unitDir+"clusterctl-policies.service")
+	c.grep(stateDir+"installed", stateDir+"identity.json", "/etc/kubernetes/pki/ca.crt", "/etc/kubernetes/pki/etcd/ca.crt", "/etc/kubernetes/pki/front-proxy-ca.crt",
+		unitDir+apiServer, unitDir+manager, unitDir+"clusterctl-policies.service")
 	c.printf("/proc/sys/kernel/random/boot_id:%s\n/proc/sys/kernel/hostname:%s\n/etc/machine-id:%032x\n@\timage", c.bootID, c.name, c.id)
 	for name, digest := range c.images {
 		if c.unitNamed("containerd.service").process != nil {

@@ -2,13 +2,10 @@ package cluster
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
-	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
@@ -225,22 +222,6 @@ func (e *OlderError) Error() string {
 
 // ExitCode is the contract's code for a state that another run has changed.
 func (e *OlderError) ExitCode() int { return 5 }
-
-// Older returns an *OlderError when a host of the cluster has newer keys than this state: they would be lost.
-// It also returns an error if the cluster's format is newer than this clusterctl.
-// turns is the number of key rotations in the state, without those that the run has yet to apply.
-func Older(c *Model, turns int, reports map[string]observe.Report) error {
-	if err := c.Format.Check(); err != nil {
-		return err
-	}
-	for _, name := range slices.Sorted(maps.Keys(reports)) {
-		id := reports[name].Identity
-		if id.UID == c.Secrets.ClusterUID() && id.Turns > turns {
-			return &OlderError{Host: name, Have: turns, Wanted: id.Turns}
-		}
-	}
-	return nil
-}
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Model) regainQuorum() remedy.Text {

@@ -30,6 +30,7 @@ type Evidence struct {
 	Identity      linux.IdentityFile
 	IdentityText  string
 	CA            string   // certificates of the authority that the host trusts, as PEM
+	OtherCAs      string   // likewise, those of the etcd CA and the front-proxy CA
 	EtcdClusterID string   // hex, of the etcd data that the host holds
 	Traces        []string // units and processes of this program's clusters, one line each; likewise
 }
@@ -78,6 +79,7 @@ func certificates(text string) []string {
 func (r raw) evidence() Evidence {
 	e := Evidence{
 		IdentityText: strings.Join(r.files[components.IdentityPath], "\n"), CA: strings.Join(r.files[components.ClusterCAPath], "\n"),
+		OtherCAs:      strings.Join(slices.Concat(r.files[components.EtcdCAPath], r.files[components.FrontProxyCAPath]), "\n"),
 		EtcdClusterID: walCluster(r.sections["wal"]), Traces: r.sections["trace"],
 	}
 	_ = json.Unmarshal([]byte(e.IdentityText), &e.Identity) // a broken file leaves it empty, and the rest decides

@@ -319,7 +319,7 @@ facts() {
   [ -z "$report" ] || machine
 }
 
-[ -z "$owner" ] || reads=$identity$nl/etc/kubernetes/pki/ca.crt$nl
+[ -z "$owner" ] || reads=$identity$nl/etc/kubernetes/pki/ca.crt$nl/etc/kubernetes/pki/etcd/ca.crt$nl/etc/kubernetes/pki/front-proxy-ca.crt$nl
 if [ "$report" ]; then
   search_domains
   configured

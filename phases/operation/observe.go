@@ -6,6 +6,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/survey"
 )
 
@@ -22,11 +23,28 @@ func (o *Operation) observe(ctx context.Context, e *engine.Env, absent map[strin
 	if err != nil {
 		return snapshot, err
 	}
+	if err := o.compareKeys(model, snapshot); err != nil {
+		return snapshot, err
+	}
 	if e.Use(model); model.MayNeedRestore() {
 		sources := o.backups().Sources(ctx, e.Clients)
 		e.Use(model.WithNewestData(sources.From()).WithUnreadSources(sources.Unread()))
 	}
 	return snapshot, nil
+}
+
+// compareKeys refuses a state whose keys belong to no CA that the control planes trust. A restore, a revocation and
+// a recovery of certificates only warn, because the hosts may be what is wrong.
+func (o *Operation) compareKeys(c *cluster.Model, seen cluster.Snapshot) error {
+	foreign := cluster.ForeignKeys(c, seen.Reports)
+	switch {
+	case foreign == nil, o.State.Unpacked() && o.row == pending.Restore: // See authenticateState.
+	case o.row != pending.Restore && o.row != pending.Revoke && o.row != pending.RecoverCerts:
+		return foreign
+	default:
+		o.warn("certificates", "%s; this command installs the state's CAs", foreign.Problem())
+	}
+	return nil
 }
 
 // use continues a run with a newer model.

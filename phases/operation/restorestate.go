@@ -3,11 +3,13 @@ package operation
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"clusterctl/phases/finding"
 	"clusterctl/phases/pending"
 	"clusterctl/pki"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -31,7 +33,7 @@ func (o *Operation) authenticateState(v *View) error {
 	fingerprint := "SHA-256 fingerprint " + strings.Join(c.Secrets.CertificateFingerprints(pki.ClusterCA), " and ")
 	if len(differ) > 0 {
 		problem := fmt.Sprintf("the cluster CA in the backup's state (%s) is not the CA of %s", fingerprint, firstOf(differ))
-		if len(differ) >= len(agree) {
+		if outvoted(c.Inventory, agree, differ) {
 			return remedy.Refuse("%s; the backup may be forged, or from before a CA rotation; %s", problem,
 				remedy.Textf("if these hosts missed a CA rotation, remove them from the spec; otherwise choose another backup: clusterctl etcd backups %s", o.Spec.Path))
 		}
@@ -44,6 +46,17 @@ func (o *Operation) authenticateState(v *View) error {
 	v.Notes = append(v.Notes, fmt.Sprintf("the cluster state is taken from the backup; its cluster CA has the %s; %s", fingerprint, evidence))
 	v.run.Question = fmt.Sprintf("Trust the cluster CA with the %s, and overwrite the data of cluster %q with the backup?", fingerprint, o.Spec.Metadata.Name)
 	return nil
+}
+
+// outvoted reports whether at least half of the hosts that count differ. Workers count only if no control plane survives.
+func outvoted(inv inventory.Inventory, agree, differ []string) bool {
+	planes := func(names []string) int {
+		return len(slices.DeleteFunc(inv.ControlPlanes(), func(h inventory.Host) bool { return !slices.Contains(names, h.Name) }))
+	}
+	if planes(agree)+planes(differ) > 0 {
+		return planes(differ) >= planes(agree)
+	}
+	return len(differ) >= len(agree)
 }
 
 // warnOfUnappliedRestore tells an operator who repeats an interrupted restore that the cluster has served since.

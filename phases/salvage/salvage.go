@@ -105,10 +105,13 @@ func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 		delete(out.Keys.Trusted, pki.EtcdCA)
 	}
 	for _, m := range machines {
-		if m.identity.UID == first.identity.UID {
-			out.Keys.Turns = max(out.Keys.Turns, m.identity.Turns)
-			out.Keys.Leaves = append(out.Keys.Leaves, renewal.Salvage(m.Name, m.files)...)
+		if m.identity.UID != first.identity.UID {
+			continue
 		}
+		if m.Role != inventory.Worker {
+			out.Keys.Turns = max(out.Keys.Turns, m.identity.Turns)
+		}
+		out.Keys.Leaves = append(out.Keys.Leaves, renewal.Salvage(m.Name, m.files)...)
 	}
 	out.Notes = []string{"these parts of the state cannot be recovered: the run history, local backups, encryption keys that only older backups use, and the records of removed hosts and unfinished revocations"}
 	out.Notes = append(out.Notes, string(remedy.Text("keep removed control-plane and etcd hosts off, or erase them; if they were unreachable during a restore, they can return as a second cluster")))
