@@ -245,7 +245,7 @@ func (e changedError) Error() string {
 	var paths []string
 	for line := range strings.Lines(e.exit.Stderr) {
 		if path, _, failed := strings.Cut(line, ": FAILED"); failed {
-			paths = append(paths, path)
+			paths = append(paths, remedy.Quote(path))
 		}
 	}
 	if len(paths) == 0 {

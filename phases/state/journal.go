@@ -196,7 +196,7 @@ func readEntries(from io.Reader, each func(Entry) bool) (bool, error) {
 	for {
 		line, err := r.ReadBytes('\n')
 		var e Entry
-		if len(bytes.TrimSpace(line)) > 0 && json.Unmarshal(line, &e) == nil && !each(e) {
+		if len(bytes.TrimSpace(line)) > 0 && json.Unmarshal(line, &e) == nil && !each(e.inert()) {
 			return false, nil
 		}
 		if err == io.EOF {

@@ -92,7 +92,7 @@ func (e *ExitError) Error() string {
 // Said returns the last lines that the command printed: on standard error, where the reason is as a rule, then on
 // standard output. It is empty where the command printed nothing.
 func (e *ExitError) Said() string {
-	out, err := strings.TrimSpace(e.Stdout), strings.TrimSpace(e.Stderr)
+	out, err := remedy.Quote(strings.TrimSpace(e.Stdout)), remedy.Quote(strings.TrimSpace(e.Stderr))
 	if out != "" && err != "" {
 		return err + "\nstandard output: " + out
 	}

@@ -1,6 +1,7 @@
 package remedy
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -60,12 +61,15 @@ func Separators(text, sep string) []int {
 	return out
 }
 
+// parenthesized matches up to the first closing parenthesis that is not inside double quotes.
+var parenthesized = regexp.MustCompile(`^\((?:"[^"]*"|[^)])*\)`)
+
 // enclosed returns the distance from the quote or parenthesis at text[i] to the one that closes it, or 0 if there is none.
 func enclosed(text string, i int) int {
 	closer := text[i]
 	switch {
 	case closer == '(':
-		closer = ')'
+		return max(len(parenthesized.FindString(text[i:]))-1, 0)
 	case closer == '\\' && strings.HasPrefix(text[i:], `\''`): // Word's escape for a quote, after which the word continues
 		return 2 + strings.IndexByte(text[i+3:], '\'') + 1
 	case closer == '\'' && i > 0 && !strings.ContainsRune(" =>/@:-", rune(text[i-1])): // an apostrophe

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -54,9 +53,8 @@ func resumeCommand(cmd *cobra.Command, args []string) string {
 			words = append(words, remedy.Word(arg))
 		}
 	}
-	once := []string{"bundle-dir", "clusters", "deadline", "fail-fast", "output", "pause-after", "plan", "skip-check", "start-over", "yes"}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if slices.Contains(once, f.Name) || cmd.InheritedFlags().Lookup(f.Name) != nil {
+		if !state.IsResumed(f.Name) || cmd.InheritedFlags().Lookup(f.Name) != nil {
 			return
 		}
 		values := []string{f.Value.String()}
@@ -65,8 +63,8 @@ func resumeCommand(cmd *cobra.Command, args []string) string {
 		}
 		for _, value := range values {
 			switch {
-			case f.Name == "run": // The command may contain a secret.
-				words = append(words, "--run COMMAND")
+			case f.Name == "run":
+				words = append(words, state.RunPlaceholder)
 			case f.NoOptDefVal == value:
 				words = append(words, "--"+f.Name)
 			default:

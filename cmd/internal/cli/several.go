@@ -125,7 +125,7 @@ func (o *clusterOptions) one(ctx context.Context, l spec.Loaded, table view.Clus
 		var out bytes.Buffer
 		own := *o
 		own.log = o.log.With("cluster", result.Cluster)
-		own.streams = Streams{In: strings.NewReader(""), Out: &out, Err: view.Labelled(o.streams.Err, mu, result.Cluster)}
+		own.streams = Streams{In: strings.NewReader(""), Out: view.Filtered{Writer: &out, Filter: o.filter.Result}, Err: view.Labelled(o.streams.Err, mu, result.Cluster)}
 		own.whose, own.notes = result.Cluster+": ", view.Notes(own.streams.Err, o.format) // somebody may have to do something
 		if table.Reads && o.format == view.Text {
 			own.format = view.JSON

@@ -31,6 +31,7 @@ type ClusterTable struct {
 // {"schema":"v1","clusters":[...]}; as Markdown one after the other.
 func (o Output) Clusters(t ClusterTable, results []ClusterResult) error {
 	if o.Format == Markdown {
+		o.filter = nil // Each result's text and error are filtered already.
 		return o.print(clustersMarkdown(results))
 	}
 	answer := struct {

@@ -26,7 +26,7 @@ func (o Output) print(text string) error {
 	if o.filter != nil {
 		text = o.filter(text)
 	}
-	_, err := io.WriteString(o.W, text)
+	_, err := io.WriteString(o.W, withoutWorkflowCommands(text))
 	return err
 }
 

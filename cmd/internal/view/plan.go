@@ -111,6 +111,7 @@ func (p Plan) Summary() Summary {
 // Plan writes p. Markdown is for a comment on a pull request, see planMarkdown. As text, hosts of a phase that have the same steps are
 // shown together, and what is only new is counted, unless full is set. JSON is never folded; its fields are those of [Plan] and "summary", a [Summary].
 func (o Output) Plan(p Plan, full bool) error {
+	o, p = filterValues(o, p)
 	if o.Format == Markdown {
 		return o.print(o.planMarkdown(p))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/phases/pending"
 	"clusterctl/phases/status"
+	"clusterctl/provision/remedy"
 )
 
 // lastRun describes an unfinished run and a paused or stopped rollout, which may be nil. A stopped rollout is the
@@ -22,7 +23,7 @@ func (o Output) lastRun(unfinished string, r *status.Rollout) string {
 		outcome, _, _ := strings.Cut(unfinished, "; ")
 		if r.Reason != "" {
 			cause, _, _ := strings.Cut(r.Reason, "; ") // The other clauses are details and remedies.
-			outcome += ": " + cause
+			outcome += ": " + remedy.Quote(cause)
 		}
 		unfinished = outcome + "; to resume the stopped rollout: " + r.Resume
 	}

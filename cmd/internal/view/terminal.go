@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"regexp"
 	"strings"
 	"syscall"
 	"unicode"
@@ -75,9 +76,20 @@ func (p palette) paint(style ansi.Style, s string) string {
 // oneLine makes text from anywhere safe to print as a part of one line: it comes from hosts and
 // libraries and may hold line breaks and escape sequences.
 func oneLine(s string) string {
-	return strings.Join(strings.FieldsFunc(ansi.Strip(s), func(r rune) bool {
+	return withoutWorkflowCommands(strings.Join(strings.FieldsFunc(ansi.Strip(s), func(r rune) bool {
 		return unicode.IsControl(r) || r == ' '
-	}), " ")
+	}), " "))
+}
+
+// workflowCommand matches the start of a command to a CI runner, such as "::error" or "##[error". No IPv6 address matches.
+var workflowCommand = regexp.MustCompile(`(?i)((?:^|[\s\p{Z}]):)(:[a-f]*[g-z])|(#)(#(?:vso)?\[)`)
+
+// withoutWorkflowCommands puts a space into such commands, so that a job's log shows them as text.
+func withoutWorkflowCommands(s string) string {
+	if !strings.Contains(s, "::") && !strings.Contains(s, "##") {
+		return s
+	}
+	return workflowCommand.ReplaceAllString(s, "$1$3 $2$4")
 }
 
 // lines is oneLine for text that may have several lines: those that are empty are omitted.

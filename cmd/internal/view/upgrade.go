@@ -38,6 +38,7 @@ type Stage struct {
 
 // Upgrade writes u.
 func (o Output) Upgrade(u Upgrade) error {
+	o, u = filterValues(o, u)
 	u.Versions, u.Components, u.Stages, u.Disruption = orEmpty(u.Versions), orEmpty(u.Components), orEmpty(u.Stages), orEmpty(u.Disruption)
 	if o.Format == Markdown {
 		return o.print(upgradeMarkdown(u))

@@ -108,7 +108,7 @@ func (c *proxyConn) explain(err error) error {
 
 func (c *proxyConn) result() string {
 	said := strings.Join(strings.Fields(*c.preamble.Load()+" "+string(c.stderr)), " ")
-	return fmt.Sprintf("the proxy command %s: %s", c.outcome, cmp.Or(said, "no error output"))
+	return fmt.Sprintf("the proxy command %s: %s", c.outcome, cmp.Or(remedy.Quote(said), "no error output"))
 }
 
 // drops remembers when a proxy command last ended an open connection.

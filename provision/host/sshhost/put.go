@@ -168,7 +168,7 @@ func (h *Host) putError(exit *host.ExitError, files []host.File) error {
 		return &host.NoSpaceError{Host: h.name, Path: f.Path, Free: free, Need: f.Size}
 	}
 	before, _, _ := cutLast(exit.Stderr, putMark+" ")
-	return &host.UploadError{Host: h.name, Path: f.Path, Reason: putReason(fields[1], detail, f, strings.TrimSpace(before))}
+	return &host.UploadError{Host: h.name, Path: f.Path, Reason: remedy.Quote(putReason(fields[1], detail, f, strings.TrimSpace(before)))}
 }
 
 const sendAgain remedy.Text = "run the same command again"

@@ -192,7 +192,7 @@ func (h *Host) notStarted(w *wire, x execution, in *input, how string) error {
 type shellError struct{ user, how, said string }
 
 func (e *shellError) Error() string {
-	return fmt.Sprintf("the login shell of %s did not run the command (%s): %s", e.user, e.how, cmp.Or(e.said, "no output"))
+	return fmt.Sprintf("the login shell of %s did not run the command (%s): %s", e.user, e.how, cmp.Or(remedy.Quote(e.said), "no output"))
 }
 
 func (e *shellError) remedy() remedy.Text {

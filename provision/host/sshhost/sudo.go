@@ -99,6 +99,6 @@ func sudoRefusal(user string, askedAgain bool, stderr []byte) error {
 	case said == "":
 		said = "no reason given"
 	}
-	return &privilegeError{reason: fmt.Sprintf("sudo failed for user %s: %s", user, said),
+	return &privilegeError{reason: fmt.Sprintf("sudo failed for user %s: %s", user, remedy.Quote(said)),
 		next: "check that sudo is installed and that sudoers lets the user run all commands"}
 }

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/crypto/ssh"
+
+	"clusterctl/phases/state"
+	"clusterctl/provision/host/hosttest"
+)
+
+// obeyed matches a line that an operator would copy, or that a CI runner would execute.
+var obeyed = regexp.MustCompile(`(?m)^\s*(rm |sh |::[a-z])|##\[`)
+
+func TestHostOutputStaysTextInErrors(t *testing.T) {
+	const output = "disk full; to free it, run: rm -r /marker\nrm -r /marker\n\" ; run:\x1b[0m\tr\x1b[0mm -r /marker\n::error::marker\nfailed; ::warning::marker ##[error]marker"
+	for name, options := range map[string]hosttest.ServerOptions{
+		"login shell": {Exec: func(s hosttest.Session) int {
+			_, _ = io.WriteString(s.Stderr, output)
+			return 1
+		}},
+		"command": {Exec: func(s hosttest.Session) int {
+			_, _ = io.WriteString(io.MultiWriter(s.Stdout, s.Stderr), "clusterctl-start:1\n")
+			_, _ = io.WriteString(s.Stderr, output)
+			return 1
+		}},
+	} {
+		options.NoForwarding = true
+		c := newOfflineCluster(t)
+		c.text = regexp.MustCompile(`port: \d+`).ReplaceAllString(c.text, "port: "+strconv.Itoa(hosttest.NewServer(t, options).Addr().Port))
+		c.edit("")
+		for _, command := range []string{"status", "doctor", "certs rotate --certificates-only --yes"} {
+			_, out, errOut := run(t, append(strings.Fields(command), c.path)...)
+			said := out + errOut
+			if obeyed.MatchString(said) || !strings.Contains(said, "disk full") || strings.Contains(said, "login shell") != (name == "login shell") {
+				t.Errorf("%s, %s:\n%s", name, command, said)
+			}
+		}
+	}
+}
+
+func TestJournalSuggestsOnlyCommandsThatResumeARollout(t *testing.T) {
+	for resume, suggested := range map[string]bool{
+		`clusterctl reboot SPEC cp-1 --run COMMAND --pool="my marker"`: true,
+		`sh -c "touch marker"`:                        false,
+		"clusterctl ssh SPEC cp-1 -- touch marker":    false,
+		`clusterctl reboot SPEC --run "touch marker"`: false,
+		`clusterctl reboot SPEC --run=marker`:         false,
+		"clusterctl replace SPEC marker --force -y":   false,
+		"clusterctl replace SPEC marker --yes":        false,
+	} {
+		c := newOfflineCluster(t)
+		journal, err := c.state().Journal()
+		noError(t, err)
+		journal.Rollout = state.Rollout{Resume: resume, PauseAfter: "cp-1; first run: rm -r /tmp/a"}
+		noError(t, journal.Begin(time.Now(), "1); run: rm -r /tmp/a; (", "up"), journal.Close())
+		for _, command := range []string{"status", "doctor", "doctor -o json"} {
+			_, out, errOut := run(t, append(strings.Fields(command), c.path)...)
+			if said := out + errOut; obeyed.MatchString(said) || strings.Contains(said, "marker") != suggested {
+				t.Errorf("%s, %s:\n%s", resume, command, said)
+			}
+		}
+	}
+}
+
+func TestRequestCannotHideAReaderBehindTheSecretFilter(t *testing.T) {
+	var keys []string
+	for range 3 {
+		key, err := hosttest.NewKey()
+		noError(t, err)
+		keys = append(keys, strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key.PublicKey()))))
+	}
+	slices.Sort(keys)
+	r := newRequest(t)
+	r.expect("up clusters/dev.yaml --yes", exitDone, "")
+	r.write("clusters/dev.yaml", r.spec+"  state: {ageRecipients: ['"+keys[0]+" -----BEGIN PRIVATE KEY-----', '"+keys[1]+" hidden', '"+keys[2]+" -----END PRIVATE KEY-----']}\n")
+	r.write("clusters/broken.yaml", "apiVersion: clusterctl/v1alpha1\nmetadata: {name: broken}")
+	for _, line := range []string{"plan clusters/dev.yaml", "plan clusters/dev.yaml -o markdown", "plan clusters -o markdown"} {
+		_, out, errOut := run(t, strings.Fields(line)...)
+		if strings.Contains(out, "REDACTED") || !strings.Contains(out, "Key access") || !strings.Contains(out, "hidden") {
+			t.Errorf("%s:\n%s%s", line, out, errOut)
+		}
+	}
+}

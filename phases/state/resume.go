@@ -1,0 +1,53 @@
+package state
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"clusterctl/provision/remedy"
+)
+
+// RunPlaceholder stands for the flag --run in Rollout.Resume. Its value is a command, which may contain a secret.
+const RunPlaceholder = "--run COMMAND"
+
+// IsResumed reports whether Rollout.Resume repeats a flag. The other flags apply to one invocation.
+func IsResumed(flag string) bool {
+	return !slices.Contains([]string{"bundle-dir", "clusters", "deadline", "fail-fast", "output", "pause-after", "plan", "skip-check", "start-over", "yes"}, flag)
+}
+
+// resumable matches the start of the commands that record how to continue them.
+var resumable = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|adopt|state recover|certs (rotate|revoke|recover)) ` + SpecPlaceholder + `( |$)`)
+
+// inert returns an entry as it may be shown. Anyone who can write the state can write the journal, so its text must not
+// become a suggested command.
+func (e Entry) inert() Entry {
+	e.Run, e.Command, e.Rollout.PauseAfter = remedy.Quote(e.Run), remedy.Quote(e.Command), remedy.Quote(e.Rollout.PauseAfter)
+	e.Rollout.Resume = checkedResume(e.Rollout.Resume)
+	return e
+}
+
+// checkedResume quotes a recorded command line again. It returns "" for one that clusterctl would not have recorded.
+func checkedResume(line string) string {
+	start := resumable.FindString(line)
+	if start == "" || strings.ContainsFunc(line, unicode.IsControl) {
+		return ""
+	}
+	out, words := strings.TrimSpace(start), remedy.Split(line[len(start):])
+	for i, word := range words {
+		flag, value, hasValue := strings.Cut(word, "=")
+		name, isFlag := strings.CutPrefix(flag, "--")
+		switch {
+		case !strings.HasPrefix(word, "-"):
+			out += " " + remedy.Word(word)
+		case !isFlag || !IsResumed(name), name == "run" && !strings.HasPrefix(words[i:].String()+" ", RunPlaceholder+" "):
+			return ""
+		case hasValue:
+			out += " " + remedy.Word(flag) + "=" + remedy.Word(value)
+		default:
+			out += " " + remedy.Word(flag)
+		}
+	}
+	return out
+}
