@@ -27,6 +27,7 @@ type Release struct {
 	Timeout         time.Duration     // for each hook
 	PodSecurity     map[string]string // levels that the spec sets, by namespace
 	CRDs            []string          // names of the CRDs in the crds/ directories of the chart and its subcharts
+	SkipSchema      bool              // the plan does not validate the values, because an untrusted schema could read a file
 
 	// The remaining fields are set when the release is planned. They hold object names as in a Manifest's key.
 

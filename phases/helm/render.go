@@ -168,7 +168,7 @@ func (r *renderer) renderValues(ctx context.Context, valuesJSON []byte, revision
 		return rendering{}, err
 	}
 	options := common.ReleaseOptions{Name: r.release.Name, Namespace: r.release.Namespace, Revision: revision, IsInstall: revision == 1, IsUpgrade: revision > 1}
-	input, err := util.ToRenderValuesWithSchemaValidation(loaded, values, options, r.capabilities, r.release.Missing != nil)
+	input, err := util.ToRenderValuesWithSchemaValidation(loaded, values, options, r.capabilities, r.release.Missing != nil || r.release.SkipSchema)
 	if err != nil {
 		return rendering{}, err
 	}

@@ -21,21 +21,39 @@ func (c *Cluster) CommandDir() string { return filepath.Dir(cmp.Or(c.TrustedFile
 // The spec is refused if it runs a program, reads a variable or a file outside the working directory, or sends credentials
 // to a server, unless the trusted specs do the same. Its commands will run in that checkout, so they use its scripts.
 func LoadUntrusted(path, checkout string) (*Cluster, error) {
-	if !filepath.IsLocal(path) {
-		return nil, remedy.Refuse("%s: with a trusted checkout, the spec's path must be relative and below the working directory", remedy.Word(path))
-	}
-	t, err := newTrust(path, checkout)
-	if err != nil {
+	if err := CheckUntrusted(path, checkout); err != nil { // Validation reads the files that a spec names, so this comes first.
 		return nil, err
-	}
-	if reasons := t.refusals(path); len(reasons) > 0 { // Validation reads the files that a spec names, so this comes first.
-		return nil, &remedy.RefusedError{Reasons: append(reasons, string(remedy.Text("review this change, and merge it in a separate pull request")))}
 	}
 	c, err := Load(path)
 	if loaded := cmp.Or(c, Inspectable(err)); loaded != nil {
 		loaded.TrustedFile = filepath.Join(checkout, path)
 	}
 	return c, err
+}
+
+// CheckUntrusted returns the error with which LoadUntrusted refuses a spec, or nil.
+func CheckUntrusted(path, checkout string) error {
+	if !filepath.IsLocal(path) {
+		return remedy.Refuse("%s: with a trusted checkout, the spec's path must be relative and below the working directory", remedy.Word(path))
+	}
+	t, err := newTrust(path, checkout)
+	if err != nil {
+		return err
+	}
+	if reasons := t.refusals(path); len(reasons) > 0 {
+		return &remedy.RefusedError{Reasons: append(reasons, string(remedy.Text("review this change, and merge it in a separate pull request")))}
+	}
+	return nil
+}
+
+// PrivateFiles returns a function that reports whether a path leads to anything but the own files of the checkout that has
+// the spec. It is for the files that the spec does not name itself.
+func PrivateFiles(path, checkout string) (func(string) bool, error) {
+	t, err := newTrust(path, checkout)
+	if err != nil {
+		return nil, err
+	}
+	return t.private, nil
 }
 
 // trust is what the specs of a trusted checkout permit.
@@ -145,12 +163,19 @@ func (t *trust) fileRefusal(u use) (reason string) {
 	if t.private(path) {
 		return ""
 	}
-	// A link can also hide in a chart or in a directory of manifests. Whatever reads them reports the errors.
+	// A link or a private file can also hide in a chart or in a directory of manifests.
 	seen := map[string]bool{}
 	var visit fs.WalkDirFunc
 	visit = func(entry string, d fs.DirEntry, err error) error {
 		switch {
-		case err != nil || seen[entry] || d.Type()&fs.ModeSymlink == 0:
+		case errors.Is(err, fs.ErrNotExist), seen[entry]: // Whatever reads a missing file reports it.
+		case err != nil:
+			reason = fmt.Sprintf("%s reads %q, whose content cannot be checked: %v", u.field, u.value, errors.Unwrap(err))
+		case d.Type()&fs.ModeSymlink == 0:
+			if !t.permitted[u] && t.private(entry) {
+				reason = fmt.Sprintf("%s reads %q, which contains a file that is not one of the checkout's own", u.field, u.value)
+				return fs.SkipAll
+			}
 		case changedLink(entry):
 			reason = fmt.Sprintf("%s reads %q, which contains a link that leaves the checkout", u.field, u.value)
 		case !t.private(entry):
@@ -179,11 +204,15 @@ func (t *trust) private(path string) bool {
 	return strings.HasPrefix(path, "~") || !inside || t.untracked[target] || slices.Contains(names, ".git") || slices.Contains(names, ".clusterctl")
 }
 
-// realPath returns an absolute path without symbolic links. It keeps the links of a path that does not exist.
+// realPath returns an absolute path without symbolic links. The last names of the path need not exist. If a link cannot be
+// resolved, the result is inside no directory, so the path counts as private.
 func realPath(path string) string {
 	path = absolutePath(path)
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		return target
 	}
-	return path
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) && path != filepath.Dir(path) {
+		return filepath.Join(realPath(filepath.Dir(path)), filepath.Base(path))
+	}
+	return "unresolved:" + path
 }

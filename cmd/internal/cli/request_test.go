@@ -108,3 +108,54 @@ func TestCommittedGitDirectoryRunsNoProgram(t *testing.T) {
 		r.expect("plan clusters/dev.yaml", exitDone, "maxPods")
 	}
 }
+
+func TestRequestReadsNoPrivateFile(t *testing.T) {
+	const private = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: swordfish}\n"
+	addChart := func(r *request, dir string) {
+		r.write("clusters/dev.yaml", strings.Replace(r.spec, "{metrics: none}", "{metrics: none, charts: [{name: app, chart: "+dir+"}]}", 1))
+		r.write(filepath.Join("clusters", dir, "Chart.yaml"), "apiVersion: v2\nname: app\nversion: 1.0.0\n")
+	}
+	for name, c := range map[string]struct {
+		prepare func(r *request, outside string)
+		code    int
+		says    string
+	}{
+		"base of one of several specs": {func(r *request, outside string) {
+			r.write(outside+"/base.yaml", "swordfish: a\n")
+			r.write("clusters/other.yaml", "extends: "+outside+"/base.yaml\nmetadata: {name: other}\n")
+		}, exitUsage, "extends reads"},
+		"link beyond PATH_MAX": {func(r *request, outside string) {
+			r.write(outside+"/a.yaml", private)
+			deep := strings.Repeat(strings.Repeat("d", 200)+"/", 12)
+			r.shell(fmt.Sprintf("cd clusters; mkdir -p %[1]s; ln -s %[1]s one; mkdir -p one/%[1]s; ln -s %[1]s one/two; ln -s %[2]s/a.yaml one/two/a.yaml", deep, outside))
+			r.write("clusters/dev.yaml", strings.Replace(r.spec, "{metrics: none}", "{metrics: none, manifests: [{name: app, path: one/two/a.yaml}]}", 1))
+		}, exitUsage, "manifests.path reads"},
+		"kustomization": {func(r *request, _ string) {
+			r.write("base/.clusterctl/a.yaml", private)
+			r.write("base/kustomization.yaml", "resources: [.clusterctl/a.yaml]")
+			r.addKustomization("resources: [../../base]")
+		}, exitUsage, "the kustomization reads a file that is not one of the checkout's own copy what it needs into the checkout"},
+		"chart around the Git directory": {func(r *request, _ string) {
+			r.write(".git/a.yaml", private)
+			r.write("templates/a.yaml", `{{ .Files.Get ".git/a.yaml" }}`)
+			addChart(r, "..")
+		}, exitUsage, "contains a file that is not one of the checkout's own"},
+		"schema": {func(r *request, outside string) {
+			r.write(outside+"/a.json", `{"required": ["swordfish"]}`)
+			r.write("clusters/app/values.schema.json", `{"$ref": "file://`+outside+`/a.json"}`)
+			addChart(r, "./app")
+		}, exitDone, ""},
+		"self-contained schema": {func(r *request, _ string) {
+			r.write("clusters/app/values.schema.json", `{"$schema": "http://json-schema.org/draft-07/schema#", "required": ["size"]}`)
+			addChart(r, "./app")
+		}, exitUsage, "missing property 'size'"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRequest(t)
+			c.prepare(r, t.TempDir())
+			if said := r.expect("plan clusters --full", c.code, c.says); strings.Contains(said, "swordfish") {
+				t.Errorf("the plan shows the private file:\n%s", said)
+			}
+		})
+	}
+}

@@ -165,6 +165,11 @@ func (o *clusterOptions) ownAddons(ctx context.Context, c *spec.Cluster, before 
 		return nil, err
 	}
 	files := source.Reader{Dir: filepath.Dir(c.File), Kubernetes: c.Spec.Kubernetes.Version, Cache: cache, Getenv: os.Getenv, Keep: keep}
+	if checkout := os.Getenv(trustedCheckoutVariable); checkout != "" {
+		if files.Private, err = spec.PrivateFiles(c.File, checkout); err != nil {
+			return nil, err
+		}
+	}
 	return addon.Own(ctx, c, files, before)
 }
 
@@ -194,6 +199,25 @@ func loadSpec(path string) (*spec.Cluster, error) {
 		return spec.LoadUntrusted(path, checkout)
 	}
 	return spec.Load(path)
+}
+
+// loadSpecs is loadSpec for several specs, which it also checks against each other. It does not load a spec that the guard refuses.
+func loadSpecs(paths []string) []spec.Loaded {
+	checkout := os.Getenv(trustedCheckoutVariable)
+	out := make([]spec.Loaded, len(paths))
+	var accepted []string
+	for i, path := range paths {
+		if out[i].Path = path; checkout != "" {
+			out[i].Err = spec.CheckUntrusted(path, checkout)
+		}
+		if out[i].Err == nil {
+			accepted = append(accepted, path)
+		}
+	}
+	for _, loaded := range spec.LoadAll(accepted) {
+		out[slices.Index(paths, loaded.Path)] = loaded
+	}
+	return out
 }
 
 func (s *session) chooseProvider() error {

@@ -89,13 +89,17 @@ func (o *clusterOptions) each(ctx context.Context, args []string, table view.Clu
 	if len(paths) == 1 {
 		s, err := o.open(paths[0])
 		if err != nil {
-			return o.notPlanned(cmp.Or(spec.NameIn(paths[0]), paths[0]), withSpecPath(err, paths[0]))
+			name := paths[0]
+			if os.Getenv(trustedCheckoutVariable) == "" { // Otherwise, the path may be a link that the guard has refused.
+				name = cmp.Or(spec.NameIn(name), name)
+			}
+			return o.notPlanned(name, withSpecPath(err, paths[0]))
 		}
 		defer s.Close()
 		return do(ctx, s)
 	}
 	o.prompts() // made here, before clusters ask side by side
-	loaded := spec.LoadAll(paths)
+	loaded := loadSpecs(paths)
 	results := make([]view.ClusterResult, len(paths))
 	errs := make([]error, len(paths))
 	var mu sync.Mutex // of the streams

@@ -43,6 +43,7 @@ func (r Reader) chart(ctx context.Context, c spec.Chart) ([]resource.Resource, e
 		return nil, err
 	}
 	release.Chart = loaded.Name() + "-" + loaded.Metadata.Version
+	release.SkipSchema = r.Private != nil && !selfContained(loaded)
 	for _, f := range loaded.Raw {
 		release.Files = append(release.Files, resource.ChartFile{Name: f.Name, Data: f.Data})
 	}

@@ -25,7 +25,7 @@ func isKustomization(name string) bool {
 
 // kustomized returns the objects of the kustomization in a directory. It runs this binary as KustomizerName, with an
 // empty environment, because kustomize has no option that keeps it from running Git or sending HTTP requests.
-func kustomized(dir string) ([]object, error) {
+func (r Reader) kustomized(dir string) ([]object, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("cannot start kustomize: %w", err)
@@ -43,6 +43,8 @@ func kustomized(dir string) ([]object, error) {
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%s: cannot run kustomize: %w", dir, err)
+	case r.Private != nil && !r.Private(dir) && slices.ContainsFunc(built.Read, r.Private): // An error could quote the file.
+		return nil, remedy.With(fmt.Errorf("%s: the kustomization reads a file that is not one of the checkout's own", dir), "copy what it needs into the checkout")
 	case built.NotLocal != "":
 		return nil, remedy.With(fmt.Errorf("%s %w", built.NotLocal, errNotLocal), "correct the path, or download the resource and reference the local copy")
 	case built.Error != "":
@@ -63,10 +65,12 @@ var errNotLocal = errors.New("does not exist on this machine, and clusterctl doe
 // for a clearer error than kustomize's. It is not what keeps kustomize from fetching them; see confine.
 type disk struct {
 	filesys.FileSystem
-	notLocal string // the kustomization and its missing source
+	read     []string // the files that kustomize asked for
+	notLocal string   // the kustomization and its missing source
 }
 
 func (d *disk) ReadFile(path string) ([]byte, error) {
+	d.read = append(d.read, path)
 	text, err := spec.ReadFile(path, spec.MaxTextSize)
 	var k types.Kustomization
 	if err != nil || !isKustomization(filepath.Base(path)) || yaml.Unmarshal(text, &k) != nil {

@@ -25,7 +25,8 @@ const kustomizerFlag = "--kustomization"
 // kustomizerResult is the output of the kustomizer process.
 type kustomizerResult struct {
 	Objects  []json.RawMessage
-	NotLocal string // a source that is missing or remote
+	Read     []string // paths, also after an error
+	NotLocal string   // a source that is missing or remote
 	Error    string
 }
 
@@ -45,6 +46,7 @@ func kustomize(dir string) (result kustomizerResult) {
 		return kustomizerResult{Error: fmt.Sprintf("cannot isolate kustomize: %v", err)}
 	}
 	files := &disk{FileSystem: filesys.MakeFsOnDisk()}
+	defer func() { result.Read = files.read }()
 	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(files, dir)
 	switch {
 	case files.notLocal != "":

@@ -16,7 +16,7 @@ import (
 // kustomization of a folder gives.
 func (r Reader) Manifests(m spec.Manifests) ([]resource.Resource, error) {
 	path := spec.JoinPath(r.Dir, m.Path)
-	objects, err := manifests(path)
+	objects, err := r.manifests(path)
 	if err == nil {
 		err = validate(objects)
 	}
@@ -31,7 +31,7 @@ func (r Reader) Manifests(m spec.Manifests) ([]resource.Resource, error) {
 
 // Check reports invalid content in the files of m. It ignores missing files, which a pipeline may generate before it plans.
 func (r Reader) Check(m spec.Manifests) error {
-	objects, err := manifests(spec.JoinPath(r.Dir, m.Path))
+	objects, err := r.manifests(spec.JoinPath(r.Dir, m.Path))
 	if err == nil {
 		err = validate(objects)
 	}
@@ -41,7 +41,7 @@ func (r Reader) Check(m spec.Manifests) error {
 	return Quiet(err)
 }
 
-func manifests(path string) ([]object, error) {
+func (r Reader) manifests(path string) ([]object, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func manifests(path string) ([]object, error) {
 	}
 	switch {
 	case slices.ContainsFunc(names, isKustomization):
-		return kustomized(dir)
+		return r.kustomized(dir)
 	case slices.Contains(names, "Chart.yaml"):
 		return nil, remedy.With(errors.New(dir+" is a Helm chart"), "list it in spec.addons.charts")
 	}

@@ -31,6 +31,8 @@ type Reader struct {
 	Before []resource.Resource
 	// PodSecurity has the levels that the spec sets, by namespace.
 	PodSecurity map[string]string
+	// Private is set if the files are under review. It reports the paths that are not among them.
+	Private func(path string) bool
 }
 
 // object is an object of the API on its way to a resource.
