@@ -166,16 +166,17 @@ func offSiteBackupRestoresALostControlPlane(t *testing.T, c *harness.Cluster) {
 	}
 	c.Env = append(c.Env, "CLUSTERCTL_AGE_IDENTITY="+key.String(), "AWS_ACCESS_KEY_ID=operator", "AWS_SECRET_ACCESS_KEY=secret")
 	writeBesideSpec(t, c, "secret", "secret\n")
-	applyEdit(t, c, "\nspec:", `
+	c.Edit(t, "\nspec:", `
 spec:
   state: {ageRecipients: [`+key.Recipient().String()+`]}
   etcd:
     backupEvery: 1m
     backupBucket: {bucket: backups, region: us-east-1, endpoint: "http://`+endpoint+`"}
     backupUpload: {accessKeyID: hosts, secretAccessKeyPath: secret}`)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, "the off-site backup does not work")
 	c.Kubectl(t, "create", "secret", "generic", "kept", "--from-literal=a=1")
-	c.Shell(t, truePlane, "systemctl start etcd-backup") // It succeeds although the bucket is unreachable.
-	c.CLI(t, "status", c.Spec).Says(t, "no backup has been uploaded")
+	c.Shell(t, truePlane, "! systemctl start etcd-backup") // The bucket is unreachable.
+	c.CLI(t, "status", c.Spec).Exits(t, 1).Says(t, "no backup has been uploaded")
 	startSeaweedFS(t, endpoint, "")
 	harness.Eventually(t, 3*time.Minute, "the timer has uploaded a backup", func(ctx context.Context) error {
 		_, err := c.TryShell(ctx, truePlane, "test -e "+offsite.ReportPath)

@@ -47,7 +47,7 @@ spec:
 			t.Fatal(err)
 		}
 	}
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, "the off-site backup does not work") // The server needs the hosts' network.
 	startSeaweedFS(t, address+":18333", dir)
 
 	c.Shell(t, isolated, `cd /var/lib/etcd && mkdir -p backups && for age in 80 100 120; do touch "backups/$(date -u -d "$age days ago" +etcd-%Y%m%dT%H%M%SZ.db)"; done
@@ -75,7 +75,7 @@ spec:
 
 	c.Shell(t, isolated, "nft delete table inet isolate")
 	const missingKeys = "no copy of the cluster's current keys"
-	c.CLI(t, "status", c.Spec).Says(t, missingKeys)
+	c.CLI(t, "status", c.Spec).Exits(t, 1).Says(t, missingKeys)
 	c.CLI(t, "etcd", "backup", c.Spec, "--prune").Exits(t, 0)
 	if status := c.CLI(t, "status", c.Spec, "-o", "json"); strings.Contains(status.Stdout, "offsite-backup") {
 		t.Errorf("after a backup with the keys: %s", status.Stdout)

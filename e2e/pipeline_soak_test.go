@@ -77,6 +77,7 @@ spec:
   controlPlane: {hosts: [{name: team-cp-1, address: %s}]}
   addons: {metrics: none}
   upgradePolicy: {checks: [{name: hold, command: [sh, -c, 'test ! -e $0 || { echo $PPID >$0; false; }', %s/hold]}]}
+  host: {ignorePreflight: [offsite-backup]} # The host cannot reach the bucket.
   state:
     ageRecipients: [%s]
   etcd:

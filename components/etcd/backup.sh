@@ -71,5 +71,5 @@ clusterctl_offsite_backup_enabled OFFSITE
 EOF
 chmod 644 "$2.new"
 mv "$2.new" "$2"
-UPLOAD || : # "clusterctl status" reports missing uploads
+UPLOAD || status=$?
 exit $status

@@ -114,6 +114,15 @@ func TestFailedPruningFailsTheBackupAfterTheUpload(t *testing.T) {
 	}
 }
 
+func TestFailedUploadFailsTheBackupAfterItIsSaved(t *testing.T) {
+	h := newBackupHost(t, ":")
+	h.prelude = "echo() { [ \"$1\" != uploaded ] && command echo \"$@\"; }\n"
+	out, err := h.run()
+	if _, unreported := os.Stat(h.report); err == nil || unreported != nil || len(h.files(t, "*.db")) != 1 {
+		t.Errorf("error %v, metrics %v, files %v, output %s", err, unreported, h.files(t, "*"), out)
+	}
+}
+
 func TestEarlierBundlesPruneWithTheDefaultPolicy(t *testing.T) {
 	h := newBackupHost(t, legacyPrune)
 	all, want := []retention.Backup{{Name: h.name(0), Taken: h.now}}, []string{"by-hand.db", "etcd-20279999T000000Z.db"}

@@ -18,9 +18,10 @@ const (
 	Metric = "clusterctl_offsite_backup_timestamp_seconds"
 	// Name is the name of the binary.
 	Name = "clusterctl-offsite"
+	// ConfigPath is the uploader's configuration.
+	ConfigPath = components.KubernetesDir + "/etcd-offsite.json"
 
-	configPath = components.KubernetesDir + "/etcd-offsite.json"
-	caPath     = components.KubernetesDir + "/etcd-offsite-ca.crt"
+	caPath = components.KubernetesDir + "/etcd-offsite-ca.crt"
 )
 
 // config is read by components/offsite/build.
@@ -53,7 +54,7 @@ func Upload(n components.Node, dir string) (files []resource.Resource, command s
 		return nil, "", err
 	}
 	file, err := Config(n, dir, n.Secrets.Turns())
-	files, command = []resource.Resource{binary, file}, binary.Path+" --config="+configPath
+	files, command = []resource.Resource{binary, file}, binary.Path+" --config="+ConfigPath
 	if bucket.CAPath != "" { // The uploader of every bundle adds this file to the system's CAs.
 		files, command = append(files, components.Public(n.Host.Name, caPath, n.Texts.File(bucket.CAPath))), "SSL_CERT_FILE="+caPath+" "+command
 	}
@@ -67,7 +68,7 @@ func Config(n components.Node, dir string, turns int) (resource.File, error) {
 	if err != nil {
 		return resource.File{}, err
 	}
-	file, err := components.JSON(n.Host.Name, configPath, config{
+	file, err := components.JSON(n.Host.Name, ConfigPath, config{
 		Endpoint: bucket.Endpoint, Region: bucket.Region, Bucket: bucket.Bucket, Prefix: bucket.Prefix,
 		AccessKeyID: upload.AccessKeyID, SecretAccessKey: strings.TrimSpace(string(n.Texts.File(upload.SecretAccessKeyPath))),
 		Recipients: n.Spec.Spec.State.SafeRecipients(), Host: spec.ShortHostName(n.Host.Name), Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
@@ -79,5 +80,5 @@ func Config(n components.Node, dir string, turns int) (resource.File, error) {
 
 // Absent returns what must be gone from a host that no longer uploads.
 func Absent(host string) []resource.Resource {
-	return []resource.Resource{resource.NoFile{Host: host, Path: configPath}, resource.NoFile{Host: host, Path: caPath}, resource.NoFile{Host: host, Path: ReportPath}}
+	return []resource.Resource{resource.NoFile{Host: host, Path: ConfigPath}, resource.NoFile{Host: host, Path: caPath}, resource.NoFile{Host: host, Path: ReportPath}}
 }

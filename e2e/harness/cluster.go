@@ -35,7 +35,7 @@ func NewCluster(t *testing.T, name, text string, env ...string) *Cluster {
 	c := &Cluster{Name: name, Spec: filepath.Join(Paths.Work, name, "cluster.yaml"), Env: env}
 	if c.left() {
 		t.Logf("an earlier run left cluster %s behind", name)
-		c.CLI(t, "down", c.Spec, "--yes").Exits(t, 0)
+		c.CLI(t, "down", c.Spec, "--yes", "--abandon-backups").Exits(t, 0)
 	}
 	c.Write(t, text)
 	t.Cleanup(func() { c.end(t) })
@@ -49,7 +49,7 @@ func (c *Cluster) end(t *testing.T) {
 	}
 	c.disconnect()
 	if c.left() {
-		if r := c.CLI(t, "down", c.Spec, "--yes"); r.Code != 0 {
+		if r := c.CLI(t, "down", c.Spec, "--yes", "--abandon-backups"); r.Code != 0 {
 			t.Errorf("cluster %s is left behind: %s", c.Name, r.Stderr)
 			return
 		}

@@ -67,10 +67,11 @@ func (c *command) readers() map[string]func() {
 		}
 	}
 	return map[string]func(){
-		"true": nothing, "busy": nothing, "offsite": nothing, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing, "packed-keys": nothing,
+		"true": nothing, "busy": nothing, "upload-state": c.uploadState, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing, "packed-keys": nothing,
 		"probe": c.probe, "starts": c.starts, "versions": c.versions, "certificates": c.certificates, "backups": c.listBackups,
 		"cat":          func() { each(c.args, "%s") },
 		"authorities":  func() { each(c.args[:1], "%s") },
+		"offsite":      func() { each(c.args, "%s") },
 		"read":         func() { each(c.args, "%s\x00") },
 		"contents":     func() { each(c.lines(), "%s\x00") },
 		"hash":         func() { c.checksums(c.args) },
@@ -95,6 +96,7 @@ func (c *command) actions() map[string]func() error {
 		"remove":    func() error { return c.change("remove the cluster", c.remove) },
 		"stop-etcd": func() error { return c.change("stop etcd", func() error { c.stop(etcd); return nil }) },
 		"systemctl": c.systemctl,
+		"upload":    c.upload,
 		"grep":      func() error { return exitUnless(strings.Contains(c.read(c.args[2]), c.args[1]), 1) },
 		"checksum":  func() error { return exitUnless(c.files[c.args[0]] != nil, 1) },
 		"etcd-data": func() error { return exitUnless(c.running(etcd) != nil && c.running(etcd).member == data, 1) },

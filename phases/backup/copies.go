@@ -217,7 +217,7 @@ func download(from Copies, name, file string, dir *state.Dir) (string, error) {
 	if !found {
 		return "", fmt.Errorf("backup %s%s does not exist", from, name)
 	}
-	if slices.Contains(names, name+encrypted) && !slices.Contains(names, name+state.PackedSuffix) {
+	if !slices.Contains(names, name+state.PackedSuffix) {
 		return file, borrowState(from, file, dir)
 	}
 	return file, nil

@@ -19,11 +19,14 @@ import (
 	"clusterctl/provision/remedy"
 )
 
+// OffSiteCheck is the name of the findings about the backup bucket.
+const OffSiteCheck = "offsite-backup"
+
 // manualInterval is how often "etcd backup" is expected to run if hosts do not upload.
 const manualInterval = 24 * time.Hour
 
-// OffSite returns when the newest backup in the bucket was taken. It warns if there is none, if two in a row were missed, or
-// if the bucket lacks the current keys. Hosts report their own uploads, so their time needs no credentials for the bucket.
+// OffSite returns when the newest backup in the bucket was taken. It reports an error if there is none, if two in a row were
+// missed, or if the bucket lacks the current keys. Hosts report their own uploads, so their time needs no credentials.
 func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (time.Time, []finding.Finding) {
 	if s.Copies == nil {
 		return time.Time{}, nil
@@ -55,10 +58,10 @@ func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (t
 		remedy.Textf("for automatic uploads, add bucket credentials to spec.etcd.backupUpload; or run this command daily: clusterctl etcd backup %s", s.Spec.Path)), missingKeys...)
 }
 
-// judgeKeys warns if the backups in the bucket could not be restored after a loss of the state directory.
+// judgeKeys reports if the backups in the bucket could not be restored after a loss of the state directory.
 func (s Store) judgeKeys(in *search, list func() ([]Kept, error), keys *pki.Secrets) []finding.Finding {
-	if state := s.Spec.Spec.State; len(state.AgeRecipients) == 0 || state.S3 != nil {
-		return nil // Backups include no state, or the state is already off-site.
+	if len(s.Spec.Spec.State.AgeRecipients) == 0 {
+		return nil // Backups include no state.
 	}
 	var newest Kept
 	var found bool
@@ -73,23 +76,28 @@ func (s Store) judgeKeys(in *search, list func() ([]Kept, error), keys *pki.Secr
 		err = in.skipped[i].Unreadable
 	}
 	f := finding.Finding{
-		Check: "offsite-backup", Severity: finding.SeverityWarning,
+		Check: OffSiteCheck, Severity: finding.SeverityError,
 		Message: "the backup bucket has no copy of the cluster's current keys, which a restore needs if the state is lost",
 		Remedy:  remedy.Textf("upload a backup that includes the keys: clusterctl etcd backup %s", s.Spec.Path),
 	}
 	if err != nil {
-		f.Message, f.Remedy = fmt.Sprintf("cannot check whether the backup bucket has the cluster's current keys: %v", err), ""
+		f.Severity, f.Message, f.Remedy = finding.SeverityWarning, fmt.Sprintf("cannot check whether the backup bucket has the cluster's current keys: %v", err), ""
 	}
 	return []finding.Finding{f}
 }
 
+// overdue reports whether two backups in a row were missed. systemd's timers are accurate to a minute.
+func overdue(newest, now time.Time, interval time.Duration) bool {
+	return now.Sub(newest) > 2*interval+time.Minute
+}
+
 func judgeOffSite(newest, now time.Time, interval time.Duration, err error, do remedy.Text) []finding.Finding {
-	f := finding.Finding{Check: "offsite-backup", Severity: finding.SeverityWarning, Remedy: do}
+	f := finding.Finding{Check: OffSiteCheck, Severity: finding.SeverityError, Remedy: do}
 	switch {
-	case now.Sub(newest) <= 2*interval+time.Minute: // systemd's timers are accurate to a minute
+	case !overdue(newest, now, interval):
 		return nil
 	case err != nil:
-		f.Message, f.Remedy = fmt.Sprintf("cannot determine the newest off-site backup: %v", err), ""
+		f.Severity, f.Message, f.Remedy = finding.SeverityWarning, fmt.Sprintf("cannot determine the newest off-site backup: %v", err), ""
 	case newest.IsZero():
 		f.Message = "no backup has been uploaded to spec.etcd.backupBucket yet"
 	default:
@@ -115,11 +123,11 @@ func newestUpload(ctx context.Context, e *access.Clients) (newest time.Time, err
 	return newest, errors.Join(errs...)
 }
 
-// borrowState gives a downloaded backup that a host uploaded the newest packed state of its cluster. Hosts have no state to upload.
+// borrowState gives a downloaded backup without keys the newest packed state of its cluster. Hosts have no state to upload.
 func borrowState(from Copies, path string, dir *state.Dir) error {
-	kept, err := Read(path)
-	if err != nil || kept.Record == nil {
-		return err
+	kept, _ := Read(path) // A command that uses the backup reports an unreadable record.
+	if kept.Record == nil {
+		return nil
 	}
 	listed, err := listCopies(from)
 	if err != nil {

@@ -50,31 +50,37 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 	err = o.withHosts(ctx, Inspection(), inv, func(e *engine.Env) error {
 		to, stop := o.Person.Progress()
 		defer stop()
-		path, err := o.snapshot(ctx, e, to)
-		if path == "" {
-			for _, restore := range pending.List(pending.Records{Spec: o.Spec.Path, Restore: e.Cluster.Begun}) {
-				err = errors.Join(err, remedy.Refuse("%s", restore.Text()))
-			}
-			return err
-		}
-		unusable := err
-		if unusable != nil {
-			prune = nil // Older backups may be the only ones that restore.
-		}
-		if out, err = o.backups().Keep(path, prune); err != nil {
-			return errors.Join(unusable, fmt.Errorf("%w; the snapshot was saved locally as %s", err, path))
-		}
-		if unusable != nil {
-			return fmt.Errorf("the snapshot was saved as %s, but %w", path, unusable)
-		}
-		if len(o.State.Sealed.Recipients) > 0 {
-			if err := backup.NotePackedKeys(ctx, e.Clients, out[0].Record.Encryption); err != nil {
-				o.Log.Debug("note the packed keys", "error", err)
-			}
-		}
-		return nil
+		out, err = o.backUp(ctx, e, to, prune)
+		return err
 	})
 	return out, err
+}
+
+// backUp is Backup with open hosts.
+func (o *Operation) backUp(ctx context.Context, e *engine.Env, to event.Sink, prune *time.Duration) ([]backup.Kept, error) {
+	path, unusable := o.snapshot(ctx, e, to)
+	if path == "" {
+		for _, restore := range pending.List(pending.Records{Spec: o.Spec.Path, Restore: e.Cluster.Begun}) {
+			unusable = errors.Join(unusable, remedy.Refuse("%s", restore.Text()))
+		}
+		return nil, unusable
+	}
+	if unusable != nil {
+		prune = nil // Older backups may be the only ones that restore.
+	}
+	out, err := o.backups().Keep(path, prune)
+	if err != nil {
+		return out, errors.Join(unusable, fmt.Errorf("%w; the snapshot was saved locally as %s", err, path))
+	}
+	if unusable != nil {
+		return out, fmt.Errorf("the snapshot was saved as %s, but %w", path, unusable)
+	}
+	if len(o.State.Sealed.Recipients) > 0 {
+		if err := backup.NotePackedKeys(ctx, e.Clients, out[0].Record.Encryption); err != nil {
+			o.Log.Debug("note the packed keys", "error", err)
+		}
+	}
+	return out, nil
 }
 
 // backupHosts returns the hosts of the spec. If the spec replaces every etcd member and is not applied yet, it returns

@@ -72,7 +72,7 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 		}
 	}
 	_, offSite := o.backups().OffSite(ctx, e.Clients, seen.At)
-	checks := slices.Concat(o.secondCluster(ctx, e.Cluster), v.checks(), offSite)
+	checks := slices.Concat(o.secondCluster(ctx, e.Cluster), v.checks(), finding.Ignore(offSite, o.Spec.Spec.Host.IgnorePreflight))
 	if model := v.Prepared.Cluster; !model.QuorumUnknown(v.observed) { // Otherwise, no restore is advised.
 		checks = append(checks, unreadSources(model.Etcd.UnreadSources)...)
 	}

@@ -79,6 +79,9 @@ func (o *Operation) Down(ctx context.Context) error {
 		if err := r.admit(nil, pending.Down); err != nil {
 			return err
 		}
+		if err := r.keepUploadsRestorable(); err != nil {
+			return err
+		}
 		there, err := r.remaining(ctx)
 		if err != nil {
 			return err

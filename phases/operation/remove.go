@@ -19,6 +19,8 @@ type Removal struct {
 	Forget []string // hosts that the cluster ends without, where they cannot be reached
 	Purge  bool     // also data: etcd's on hosts that leave, and objects of the API that hold some
 
+	AbandonBackups bool // down deletes the keys even if the backups in the bucket lack them
+
 	// KeepWorkers refuses to remove the last worker pool. An unattended run cannot tell that from a list that a template left empty.
 	KeepWorkers bool
 }

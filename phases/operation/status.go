@@ -47,7 +47,13 @@ func (o *Operation) Status(ctx context.Context) (status.Status, error) {
 	}
 	var offSite []finding.Finding
 	seen.OffSite, offSite = o.backups().OffSite(ctx, e.Clients, seen.At)
-	seen.Warnings = append(seen.Warnings, offSite...)
+	for _, f := range finding.Ignore(offSite, o.Spec.Spec.Host.IgnorePreflight) {
+		if f.Blocks() {
+			seen.Problems = append(seen.Problems, f)
+		} else {
+			seen.Warnings = append(seen.Warnings, f)
+		}
+	}
 	err = o.lastRun(ctx, &seen, onlineHosts(e))
 	return seen, err
 }

@@ -144,7 +144,7 @@ func (r *lockedRun) up(ctx context.Context, v View, to *screen) (result *Result,
 		if autoscales {
 			err = standby.Release(ctx, e, to)
 		}
-		return errors.Join(append(v.left, v.ailing, err)...)
+		return errors.Join(append(v.left, v.ailing, err, r.proveOffSite(ctx, &v, e, to))...)
 	}
 	if !v.probedAll() { // they answer now
 		err = r.hold(ctx, v.Prepared.Cluster.Inventory, lock.Options{}, work)
@@ -317,17 +317,21 @@ func (r *lockedRun) reconfirm(ctx context.Context, v *View, confirmed View, e *e
 }
 
 // saveEtcd keeps a snapshot of etcd, here and where the spec says: the disk of a pipeline's machine may go with the job.
-// A place that takes no copy keeps nobody from an upgrade.
+// Only an emergency continues if the snapshot would not restore, or if its upload fails.
 func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) error {
 	path, err := backup.Take(ctx, e.Clients, o.State, to)
 	if path == "" {
 		return err
 	}
-	if err != nil {
+	if err != nil && !o.State.Emergency {
+		return fmt.Errorf("the snapshot was saved as %s, but %w", path, err)
+	} else if err != nil {
 		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot may not restore", Err: err})
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "backup", Text: "saved an etcd snapshot to " + path})
-	if _, err := o.backups().Keep(path, nil); err != nil {
+	if _, err := o.backups().Keep(path, nil); err != nil && o.requiresOffSite() && !o.State.Emergency {
+		return remedy.With(err, "to continue with only the local snapshot, add offsite-backup to spec.host.ignorePreflight")
+	} else if err != nil {
 		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved only locally", Err: err})
 	}
 	if e.Cluster.StartsAdoption() || e.Cluster.Inventory.ExternalEtcd {

@@ -13,7 +13,7 @@ import (
 )
 
 func newDownCommand(o *clusterOptions) *cobra.Command {
-	var leftovers bool
+	var leftovers, abandonBackups bool
 	var forget []string
 	cmd := &cobra.Command{
 		Use:   "down SPEC...",
@@ -35,7 +35,7 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 						return err
 					}
 				}
-				s.Remove.Forget = forget
+				s.Remove.Forget, s.Remove.AbandonBackups = forget, abandonBackups
 				return s.down(ctx)
 			})
 		},
@@ -44,6 +44,7 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 	o.addClustersFlag(cmd)
 	o.addYesFlag(cmd)
 	cmd.Flags().StringArrayVar(&forget, "forget", nil, "continue without cleaning up the named `host` if it is unreachable; can be repeated")
+	cmd.Flags().BoolVar(&abandonBackups, "abandon-backups", false, "delete the keys even if they cannot be saved beside the backups in spec.etcd.backupBucket")
 	cmd.Flags().BoolVar(&leftovers, "delete-leftovers", false, "on AWS, also delete leftover resources such as load balancers and security groups, but not volumes")
 	return cmd
 }

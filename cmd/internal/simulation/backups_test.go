@@ -57,17 +57,12 @@ func fingerprint(keys *pki.Secrets) string {
 }
 
 func TestCertificateRotationLeavesNoDriftWithUploads(t *testing.T) {
-	scenario(t, func(t *testing.T, s *site) {
-		s.encryptState()
-		must(t, os.WriteFile(filepath.Join(s.dir, "secret"), []byte("made up"), 0o600))
-		s.more += `etcd: {backupBucket: {bucket: one, region: r, endpoint: "http://127.0.0.1:1"}, backupUpload: {accessKeyID: A, secretAccessKeyPath: secret}},`
-		t.Setenv("AWS_ACCESS_KEY_ID", "operator")
-		t.Setenv("AWS_SECRET_ACCESS_KEY", "made up")
-		t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	scenarioWithBucket(t, func(t *testing.T, s *site, b *objectStore) {
+		s.uploadTo(b)
 		s.reach("cp-1")
 		s.exits(0, "certs rotate --certificates-only --yes")
 		s.exits(0, "plan --detailed-exitcode")
-		s.edit("bucket: one", "bucket: two")
+		s.edit("prefix: backups", "prefix: other")
 		changes := s.record("etcd-offsite")
 		if s.exits(0, "certs rotate --certificates-only --yes"); len(*changes) > 0 {
 			t.Errorf("the rotation has applied a change of the spec: %q", *changes)

@@ -203,6 +203,7 @@ samples:
   - etcd: {external: {endpoints: ['https://127.0.0.1:1 => https://127.0.0.1:2'], caFile: *ca, certFile: *ca, keyFile: a/ca.key => b/ca.key, prefix: /a => /b}}
   - etcd: {backupBucket: *bucket, backupUpload: {accessKeyID: A => B, secretAccessKeyPath: a/secret => b/secret}}
     state: {ageRecipients: [$RECIPIENT_A]}
+    host: {ignorePreflight: [offsite-backup]} # No server has that bucket.
   - state: {s3: *bucket, unencrypted: *flag}
   - host: *hostConfig
   - controlPlane: {host: *hostConfig}
