@@ -223,6 +223,11 @@ func Read(path string) (Kept, error) {
 // ErrNoBackup says that a host has kept none so far.
 var ErrNoBackup = errors.New("there is no backup on this host yet")
 
+// fetchedName returns the name of the local copy of a host's backup.
+func fetchedName(backup, host string) string {
+	return strings.TrimSuffix(backup, ".db") + "-" + spec.ShortHostName(host) + ".db"
+}
+
 // Fetch keeps a backup of a host's own in the state directory, and returns its path. latest is the newest, or ErrNoBackup.
 func Fetch(ctx context.Context, e *access.Clients, dir *state.Dir, h host.Host, name string) (string, error) {
 	all, err := snapshotsOn(ctx, h)
@@ -239,7 +244,7 @@ func Fetch(ctx context.Context, e *access.Clients, dir *state.Dir, h host.Host, 
 	if i < 0 {
 		return "", fmt.Errorf("%s has no backup %q", h.Name(), name)
 	}
-	b, err := dir.NewBackup(strings.TrimSuffix(name, ".db") + "-" + spec.ShortHostName(h.Name()) + ".db")
+	b, err := dir.NewBackup(fetchedName(name, h.Name()))
 	if err != nil {
 		return "", err
 	}

@@ -174,6 +174,9 @@ func (r *lockedRun) retire(ctx context.Context, v *View, to *screen) error {
 	if deletes && h.Role == inventory.Worker && c.Hosts[h.Name].Online() && c.Refuge(h.Name) != cluster.NoRefuge && v.observed.APIError != nil {
 		return fmt.Errorf("cannot drain %s: %w", h.Name, v.observed.APIError)
 	}
+	if err := r.saveBeforeChanges(ctx, v, e, to); err != nil {
+		return err
+	}
 	r.equip(e, to)
 	if err := engine.Apply(ctx, e, v.Planned[:len(phases.Retire())], r.Parallel, to, r.record); err != nil || !deletes {
 		return err

@@ -190,14 +190,8 @@ func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *scree
 	if err := r.saveSuperseded(ctx, e, to); err != nil {
 		return err
 	}
-	if (len(v.Path.Stops) > 0 || e.Cluster.StartsAdoption()) && engine.Steps(v.Planned) > 0 {
-		err := r.saveEtcd(ctx, e, to)
-		if err != nil && !e.Cluster.Inventory.ExternalEtcd {
-			return err
-		}
-		if err != nil { // it may let nobody read all of it
-			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "backup", Text: fmt.Sprintf("the external etcd was not backed up: %v", err)})
-		}
+	if err := r.saveBeforeChanges(ctx, v, e, to); err != nil {
+		return err
 	}
 	return r.walk(ctx, v, e, to)
 }
@@ -334,13 +328,17 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 	} else if err != nil {
 		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved only locally", Err: err})
 	}
+	return nil
+}
+
+// markUpgrade records in etcd that an upgrade has started.
+func (o *Operation) markUpgrade(ctx context.Context, e *engine.Env, to event.Sink) {
 	if e.Cluster.StartsAdoption() || e.Cluster.Inventory.ExternalEtcd {
-		return nil
+		return
 	}
 	if err := backup.MarkUpgrade(ctx, e.Clients); err != nil {
 		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "backups from the middle of this upgrade may count as the previous version", Err: err})
 	}
-	return nil
 }
 
 // finish writes the administrator's kubeconfig and says how the run ended.
