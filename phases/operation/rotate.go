@@ -97,8 +97,11 @@ func (o *Operation) saveKeys(ctx context.Context) error {
 	}) {
 		return err
 	}
-	if _, err := o.Backup(ctx, nil); err != nil {
-		o.warn("certificates", "the post-rotation backup failed: %v; %s", err, remedy.Textf("take a backup that includes the new keys: clusterctl etcd backup %s", o.Spec.Path))
+	retry := remedy.Textf("take a backup that includes the new keys: clusterctl etcd backup %s", o.Spec.Path)
+	if _, err := o.Backup(ctx, nil); err != nil && o.requiresOffSite() && !o.State.Emergency {
+		return fmt.Errorf("the keys are replaced, but the backup that includes them failed: %v; %s", err, retry)
+	} else if err != nil {
+		o.warn("certificates", "the post-rotation backup failed: %v; %s", err, retry)
 	}
 	return nil
 }
