@@ -70,6 +70,8 @@ type Status struct {
 	DBSize    int64
 	Quota     int64 // that DBSize may reach
 	Errors    []string
+
+	DBSizeInUse int64 // DBSize without the free pages
 }
 
 // endpoint is a member as its own host reaches it.
@@ -132,7 +134,7 @@ func Member(ctx context.Context, name string, dial Dial, cred Credentials) (Stat
 	}
 	out := Status{
 		Member: name, MemberID: st.Header.MemberId, ClusterID: st.Header.ClusterId, Leader: st.Leader == st.Header.MemberId, Version: st.Version,
-		RaftIndex: st.RaftIndex, DBSize: st.DbSize, Quota: st.DbSizeQuota, Errors: st.Errors,
+		RaftIndex: st.RaftIndex, DBSize: st.DbSize, DBSizeInUse: st.DbSizeInUse, Quota: st.DbSizeQuota, Errors: st.Errors,
 	}
 	if st.Leader == 0 {
 		return out, fmt.Errorf("the etcd member has no leader: it might be isolated, or etcd might have lost quorum")

@@ -21,7 +21,8 @@ import (
 // RewriteSecrets writes every Secret as it is, and returns how many there were. An API server encrypts what it writes
 // with its first key, also where nothing else changes: it finds that the stored form is stale (kubernetes,
 // apiserver/pkg/storage/etcd3, GuaranteedUpdate). One that somebody else has changed or deleted meanwhile needs nothing. The error names those that could not be written.
-func (c *Client) RewriteSecrets(ctx context.Context) (n int, err error) {
+// reserve is called with the size of each Secret before it is written, and its error ends the rewrite.
+func (c *Client) RewriteSecrets(ctx context.Context, reserve func(ctx context.Context, size int) error) (n int, err error) {
 	var failed []string
 	options := metav1.ListOptions{Limit: 500}
 	for {
@@ -34,12 +35,17 @@ func (c *Client) RewriteSecrets(ctx context.Context) (n int, err error) {
 			return n, fmt.Errorf("cannot list Secrets: %w", err)
 		}
 		for _, s := range page.Items {
+			if err := reserve(ctx, s.Size()); err != nil {
+				return n, err
+			}
 			_, err := c.CoreV1().Secrets(s.Namespace).Update(ctx, &s, metav1.UpdateOptions{FieldManager: FieldManager})
 			switch {
 			case ctx.Err() != nil:
 				return n, ctx.Err()
 			case err == nil || apierrors.IsConflict(err) || apierrors.IsNotFound(err):
 				n++
+			case strings.Contains(err.Error(), "database space exceeded"): // The API server passes on only etcd's text.
+				return n, remedy.With(fmt.Errorf("etcd is full, so the previous key is kept: %w", err), "reclaim space: clusterctl etcd defrag SPEC; then run the same command again")
 			default:
 				failed = append(failed, fmt.Sprintf("%s/%s: %v", s.Namespace, s.Name, err))
 			}

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func TestEverySecretIsWrittenAgain(t *testing.T) {
 		}[name]
 		return err != nil, nil, err
 	})
-	n, err := (&Client{Interface: set}).RewriteSecrets(t.Context())
+	n, err := (&Client{Interface: set}).RewriteSecrets(t.Context(), unlimited)
 	if n != 3 || err == nil {
 		t.Fatalf("%d written, error %v", n, err)
 	}
@@ -59,7 +60,26 @@ func TestManySecretsAreWrittenToTheEnd(t *testing.T) {
 		return true, &corev1.SecretList{Items: make([]corev1.Secret, 3)}, nil
 	})
 	set.PrependReactor("update", "secrets", func(ktest.Action) (bool, runtime.Object, error) { return true, &corev1.Secret{}, nil })
-	if n, err := (&Client{Interface: set}).RewriteSecrets(t.Context()); n != 5 || err != nil {
+	if n, err := (&Client{Interface: set}).RewriteSecrets(t.Context(), unlimited); n != 5 || err != nil {
 		t.Errorf("%d written, error %v; asked from %q", n, err, asked)
+	}
+}
+
+func unlimited(context.Context, int) error { return nil }
+
+func TestRewriteStopsWhenEtcdIsFull(t *testing.T) {
+	set := fake.NewClientset(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "a"}}, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "b"}})
+	writes := 0
+	set.PrependReactor("update", "secrets", func(ktest.Action) (bool, runtime.Object, error) {
+		writes++
+		return true, nil, errors.New("etcdserver: mvcc: database space exceeded")
+	})
+	noRoom := errors.New("no room")
+	if _, err := (&Client{Interface: set}).RewriteSecrets(t.Context(), func(context.Context, int) error { return noRoom }); !errors.Is(err, noRoom) || writes > 0 {
+		t.Errorf("without a reservation: %d writes, error %v", writes, err)
+	}
+	_, err := (&Client{Interface: set}).RewriteSecrets(t.Context(), unlimited)
+	if writes != 1 || err == nil || !strings.Contains(err.Error(), "reclaim space: clusterctl etcd defrag SPEC; then run the same command again") {
+		t.Errorf("%d writes, error %v", writes, err)
 	}
 }

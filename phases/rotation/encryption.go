@@ -37,7 +37,7 @@ func (o *Rotator) rewriteSecrets(ctx context.Context) error {
 		defer stop()
 		began := time.Now()
 		to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "secrets", Text: "re-encrypt all Secrets with the new key"})
-		n, err := e.Kube.RewriteSecrets(ctx)
+		n, err := e.Kube.RewriteSecrets(ctx, newEtcdSpace(e).reserve)
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "secrets", Text: fmt.Sprintf("Secrets re-encrypted with the new key: %d", n)})
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "secrets", Took: time.Since(began), Err: err})
 		return err
