@@ -153,6 +153,9 @@ func brokenChart(t *testing.T, c *harness.Cluster) {
 }
 
 func addonsGo(t *testing.T, c *harness.Cluster) {
+	if got := c.Shell(t, addonWorker, "stat -c %a /opt/local-path-provisioner"); got != "700" {
+		t.Errorf("the directory of the volumes has the mode %s", got)
+	}
 	c.Kubectl(t, "delete", "--filename", harness.Manifest(t, "addons.yaml"))
 	c.Edit(t, "    storage: local-path\n    ingress: traefik\n    dns: {cache: node}\n"+ownAddons, "    metrics: none\n")
 	c.CLI(t, "up", c.Spec, "--yes", "--purge").Exits(t, 0)

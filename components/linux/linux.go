@@ -24,6 +24,9 @@ const SysctlPath = "/etc/sysctl.d/zz-clusterctl.conf"
 // Component is the host's own settings.
 type Component struct{}
 
+// LocalVolumeDir holds the volumes of the local-path add-on.
+const LocalVolumeDir = "/opt/local-path-provisioner"
+
 // Name is the component's name.
 func (Component) Name() string { return "os" }
 
@@ -44,6 +47,9 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	}
 	if n.Host.Role != inventory.Etcd { // no packet of a pod passes a host that is no node
 		out = slices.Concat(out, kernel(n), netfilter.Resources(n))
+		if n.Spec.Spec.Addons.Storage == "local-path" { // Each volume is open to all users, because pods run as any.
+			out = append(out, resource.Dir{Host: host, Path: LocalVolumeDir, Mode: 0o700, Owner: "root:root"})
+		}
 		if n.Facts.NetworkManager {
 			out = append(out, networkManager(host, cniDevices(n)...)...)
 		}

@@ -3,10 +3,12 @@ package observe
 import (
 	"cmp"
 	"strings"
+
+	"clusterctl/components/linux"
 )
 
 // VolumeDir holds the volumes of the local-path provisioner.
-const VolumeDir = "/opt/local-path-provisioner"
+const VolumeDir = linux.LocalVolumeDir
 
 // MissingMounts describes the file systems that /etc/fstab or an enabled mount unit declares, and that are not mounted.
 type MissingMounts struct {
