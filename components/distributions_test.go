@@ -20,7 +20,7 @@ func TestDistributionSettingsApplyOnlyToNewClusters(t *testing.T) {
 		v.rest = c.rest
 		n := nodes(t, v)[0]
 		n.Facts.UFW, n.Facts.Networkd, n.Facts.SELinuxTools, n.Facts.ContainerPolicy = true, true, true, true
-		for format, want := range map[release.Format]bool{release.NewFormat(): true, {Version: release.Format5, Created: release.Format5}: false} {
+		for format, want := range map[release.Format]bool{release.NewFormat(): true, createdWith(release.Format5): false} {
 			n.Format = format
 			if got := string(files(t, n)[c.path].Content); strings.Contains(got, c.text) != want {
 				t.Errorf("format %d: want presence of %q in %s to be %v:\n%s", format.Created, c.text, c.path, want, got)
@@ -29,7 +29,7 @@ func TestDistributionSettingsApplyOnlyToNewClusters(t *testing.T) {
 	}
 }
 
-func TestFirewallAdmitsWorkersToEtcdOnlyOnOlderClusters(t *testing.T) {
+func TestFirewallAdmitsWorkersToEtcdOnlyIfChosenOrPending(t *testing.T) {
 	for _, c := range []struct {
 		format release.Format
 		rest   string

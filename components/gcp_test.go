@@ -15,7 +15,6 @@ import (
 	credentialproviderv1 "k8s.io/kubelet/pkg/apis/credentialprovider/v1"
 
 	"clusterctl/components/kubernetes"
-	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/e2e/testenv"
 	"clusterctl/provision/inventory"
@@ -41,13 +40,10 @@ func TestGCPControlPlanesAreNoLoadBalancerBackends(t *testing.T) {
 	}
 }
 
-func TestAWSControlPlanesLeaveLoadBalancersOnlyInNewClusters(t *testing.T) {
+func TestAWSControlPlanesLeaveLoadBalancers(t *testing.T) {
 	n := inCloud(t, awsProvider+"}", awsPlace())[0]
-	for created, want := range map[int]bool{release.Format2: false, release.Format3: true} {
-		n.Format.Created = created
-		if _, excluded := kubernetes.NodeLabels(n)["node.kubernetes.io/exclude-from-external-load-balancers"]; excluded != want {
-			t.Errorf("created with format %d: excluded: %v", created, excluded)
-		}
+	if _, excluded := kubernetes.NodeLabels(n)["node.kubernetes.io/exclude-from-external-load-balancers"]; !excluded {
+		t.Error("the control plane is a backend")
 	}
 }
 

@@ -74,11 +74,10 @@ func (s Service) Isolated(n Node, i Isolation) (Service, []resource.Resource) {
 	return s, []resource.Resource{Public(n.Host.Name, paths[0], []byte(copier)), Public(n.Host.Name, paths[1], []byte(watcher))}
 }
 
-// IsolatedResources is Resources for a service that reads i.Reads at its start, and is isolated on new clusters.
-// On a cluster created before format 8, the isolation would restart the service.
+// IsolatedResources is Resources for a service that reads i.Reads at its start, and runs isolated.
 func (s Service) IsolatedResources(n Node, i Isolation) ([]resource.Resource, error) {
 	var view []resource.Resource
-	if n.Format.CreatedSince(release.Format8) {
+	if !n.Format.Lacks(release.Isolation) {
 		s, view = s.Isolated(n, i)
 	}
 	unit, err := s.Resources(n.Host.Name, slices.Concat(i.Reads, view)...)

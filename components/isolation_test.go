@@ -16,7 +16,12 @@ import (
 	"clusterctl/provision/spec"
 )
 
-var format7 = release.Format{Version: release.Format7, Created: release.Format7}
+var format7 = createdWith(release.Format7)
+
+// createdWith returns the record of a cluster that an earlier release created, before a run has applied its pending defaults.
+func createdWith(format int) release.Format {
+	return release.Stored{Format: release.Format{Version: format, Created: format}}.Migrated().Format
+}
 
 func TestAutoscalerKeepsWhatItsVersionAndPowerCommandsNeed(t *testing.T) {
 	for _, c := range []struct{ example, version, want, file string }{
@@ -49,7 +54,7 @@ func TestAutoscalerKeepsWhatItsVersionAndPowerCommandsNeed(t *testing.T) {
 	}
 }
 
-func TestIssuersCannotClaimKubeadmGroupsInNewClusters(t *testing.T) {
+func TestIssuersCannotClaimKubeadmGroupsUnlessPending(t *testing.T) {
 	n := nodes(t, plain())[0]
 	n.Spec.Spec.Authentication.JWT = []spec.JWT{{}}
 	for format, want := range map[release.Format]bool{release.NewFormat(): true, format7: false} {
@@ -68,7 +73,7 @@ func TestIssuersCannotClaimKubeadmGroupsInNewClusters(t *testing.T) {
 	}
 }
 
-func TestHostProgramsAreIsolatedOnlyInNewClusters(t *testing.T) {
+func TestHostProgramsAreIsolatedUnlessPending(t *testing.T) {
 	n := nodes(t, plain())[0]
 	for format, want := range map[release.Format]int{release.NewFormat(): 2, format7: 0} {
 		for _, c := range []components.Component{balancer.Component{}, policies.Component{}} {

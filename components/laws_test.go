@@ -383,7 +383,7 @@ func TestPauseImageIsOneConstantEverywhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		bundled := binaries(rel)["pause-image"].Reference
+		bundled := release.NewFormat().ImageName(binaries(rel)["pause-image"].Reference)
 		v := plain()
 		v.version = version
 		n := nodes(t, v)[0]

@@ -163,7 +163,7 @@ type Node struct {
 	Host      inventory.Host
 	Facts     HostFacts
 	Release   release.Release
-	Format    release.Format // selects the defaults that apply only to new clusters
+	Format    release.Format // lists the defaults that the cluster lacks
 	Secrets   *pki.Secrets
 	Identity  Identity
 	EtcdStart EtcdStart // zero: the node's member founds the cluster with those of the identity

@@ -14,7 +14,7 @@ import (
 func TestDefaultsOfNewClusters(t *testing.T) {
 	const kubelet, server, scheduler = "/etc/kubernetes/kubelet-config.yaml", components.UnitDir + "/kube-apiserver.service", components.UnitDir + "/kube-scheduler.service"
 	const slow = "  host: {timeoutScale: 4}\n"
-	older, fresh := release.Format{}, release.NewFormat()
+	older, fresh := createdWith(release.Format1), release.NewFormat()
 	for _, c := range []struct {
 		name                         string
 		format                       release.Format
@@ -27,7 +27,7 @@ func TestDefaultsOfNewClusters(t *testing.T) {
 		{"older cluster", older, 0, "", "", kubelet, "Reserved", false},
 		{"custom reservation", fresh, 0, "    kubeletArgs: {kube-reserved: memory=2Gi}\n", "", kubelet, "Reserved", false},
 		{"slow start", fresh, 0, "", "", server, "TimeoutStartSec=900s", true},
-		{"scaled start", older, 0, "", slow, server, "TimeoutStartSec=360s", true},
+		{"scaled start", older, 0, "", slow, server, "TimeoutStartSec=3600s", true},
 		{"scaled lease", older, 0, "", slow, scheduler, "--leader-elect-renew-deadline=40s", true},
 		{"custom lease", older, 0, "    schedulerArgs: {leader-elect-lease-duration: 20s}\n", slow, scheduler, "renew-deadline", false},
 	} {

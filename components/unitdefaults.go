@@ -5,8 +5,6 @@ import (
 	"io/fs"
 	"slices"
 	"time"
-
-	"clusterctl/components/release"
 )
 
 const (
@@ -22,16 +20,14 @@ func (s Service) On(n Node) Service {
 	settings := n.Spec.Spec.Host
 	s.StartTimeout = settings.Scaled(cmp.Or(s.StartTimeout, defaultStartTimeout))
 	s.StopTimeout = settings.Scaled(cmp.Or(s.StopTimeout, defaultStopTimeout))
-	s.mode = n.unitMode(s.Name)
-	if n.Format.CreatedSince(release.Format2) {
-		s.wait, s.StartTimeout = s.StartTimeout, settings.Scaled(hungAfter)
-	}
+	s.mode = unitMode(s.Name)
+	s.wait, s.StartTimeout = s.StartTimeout, settings.Scaled(hungAfter)
 	return s
 }
 
 // On returns the timer with the file mode and the proxy exceptions of a node's cluster. Its service keeps the host's proxy.
 func (t Timer) On(n Node) Timer {
-	t.mode = n.unitMode(t.Name)
+	t.mode = unitMode(t.Name)
 	if len(n.Spec.Spec.Host.NoProxy) > 0 {
 		t.environment = n.WebEnvironment()
 	}
@@ -39,10 +35,9 @@ func (t Timer) On(n Node) Timer {
 }
 
 // unitMode is 0644, because systemd warns about stricter modes, except for the units that the CIS benchmark covers.
-// Older clusters keep 0600: a change would restart their units.
-func (n Node) unitMode(name string) fs.FileMode {
+func unitMode(name string) fs.FileMode {
 	audited := []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet"}
-	if slices.Contains(audited, name) || !n.Format.CreatedSince(release.Format2) {
+	if slices.Contains(audited, name) {
 		return 0o600
 	}
 	return 0o644

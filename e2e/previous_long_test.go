@@ -7,5 +7,5 @@ import "testing"
 // TestUpdatingTheCLIRestartsNothing applies the spec of a cluster that the latest release created.
 func TestUpdatingTheCLIRestartsNothing(t *testing.T) {
 	t.Parallel()
-	updateRestartsNothing(t, previousBinary(t, "203ce93a"))
+	updateKeepsRunning(t, previousBinary(t, "acf68c86"), "etcd containerd kubelet 'kube-*.service'")
 }

@@ -52,7 +52,7 @@ spec:
 	dnsImage := func() string {
 		return c.Kubectl(t, "get", "deployment/coredns", "--namespace=kube-system", "--output=jsonpath={.spec.template.spec.containers[0].image}")
 	}
-	before, imageBefore := container(), dnsImage()
+	before := container()
 	withoutBundle := func(args ...string) {
 		t.Helper()
 		c.CLI(t, append(args, c.Spec, "--bundle-dir", t.TempDir())...).Exits(t, 0)
@@ -66,10 +66,10 @@ spec:
 	if after := container(); after != before {
 		t.Errorf("the workload was restarted: %s, then %s", before, after)
 	}
-	if after := dnsImage(); after != imageBefore {
-		t.Errorf("CoreDNS has another image name: %s, then %s", imageBefore, after)
+	if after := dnsImage(); !strings.HasPrefix(after, "clusterctl.local/") {
+		t.Errorf("CoreDNS has the image %s", after)
 	}
-	if id, _, err := c.State().Identity(); err != nil || id.Format.Version != release.CurrentFormat || id.Format.Created != format {
+	if id, _, err := c.State().Identity(); err != nil || id.Format.Version != release.NewestFormat || id.Format.Created != format || id.Format.Pending != 0 {
 		t.Errorf("format %+v, error %v", id.Format, err)
 	}
 
@@ -79,9 +79,9 @@ spec:
 	withoutBundle("down", "--yes")
 }
 
-// updateRestartsNothing creates a cluster with an earlier binary and that binary's own bundle, and applies the same spec
-// with the current binary. Read-only commands must keep their exit codes.
-func updateRestartsNothing(t *testing.T, previous string) {
+// updateKeepsRunning creates a cluster with an earlier binary and that binary's own bundle, and applies the same spec
+// with the current binary. The pods and the given units must not restart. Read-only commands must keep their exit codes.
+func updateKeepsRunning(t *testing.T, previous, units string) {
 	c := harness.NewCluster(t, "e2e-latest", `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: e2e-latest}
@@ -112,7 +112,7 @@ spec:
 		codes[command] = run(previous, command).Code
 	}
 	running := func() string {
-		return c.Shell(t, "e2e-latest-cp-1", "systemctl show --property Id,InvocationID etcd containerd kubelet 'kube-*.service' idle | sort") +
+		return c.Shell(t, "e2e-latest-cp-1", "systemctl show --property Id,InvocationID idle "+units+" | sort") +
 			c.Kubectl(t, "get", "pods", "--all-namespaces", "--output=jsonpath={..containerID}")
 	}
 	before := running()
@@ -124,4 +124,5 @@ spec:
 		run("", command).Exits(t, codes[command])
 	}
 	run("", "plan --detailed-exitcode").Exits(t, 0)
+	run(previous, "plan").Says(t, "newer release of clusterctl")
 }

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"clusterctl/components"
-	"clusterctl/components/release"
 	res "clusterctl/components/resource"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
@@ -145,7 +144,7 @@ func Args(n components.Node) ([]string, error) {
 		own["listen-metrics-urls"] += "," + components.URL("http", addr, components.EtcdMetricsPort)
 	}
 	// Progress notifications keep quiet watches ahead of compaction. etcd 3.6 refuses the flag together with its older name.
-	if _, older := n.Spec.Spec.Etcd.Args["experimental-watch-progress-notify-interval"]; !older && n.Format.CreatedSince(release.Format8) {
+	if _, older := n.Spec.Spec.Etcd.Args["experimental-watch-progress-notify-interval"]; !older {
 		own["watch-progress-notify-interval"] = "5s"
 	}
 	maps.Copy(own, n.Spec.Spec.Etcd.Args)

@@ -6,17 +6,17 @@ import (
 	"clusterctl/components/release"
 )
 
-func TestCorruptionChecksAreOnInNewClustersOnly(t *testing.T) {
+func TestCorruptionChecksAreOnUnlessPending(t *testing.T) {
 	for _, c := range []struct {
-		format     int
+		pending    release.Defaults
 		have, want string
 	}{
-		{release.Format6, "", ""},
-		{release.Format6, "A=true", "A=true"},
-		{release.Format7, "", "InitialCorruptCheck=true,CompactHashCheck=true"},
-		{release.Format7, "A=true,CompactHashCheck=false", "A=true,CompactHashCheck=false,InitialCorruptCheck=true"},
+		{release.CorruptionChecks, "", ""},
+		{release.CorruptionChecks, "A=true", "A=true"},
+		{0, "", "InitialCorruptCheck=true,CompactHashCheck=true"},
+		{0, "A=true,CompactHashCheck=false", "A=true,CompactHashCheck=false,InitialCorruptCheck=true"},
 	} {
-		if got := FeatureGates(map[string]string{"feature-gates": c.have}, release.Format{Created: c.format}); got != c.want {
+		if got := FeatureGates(map[string]string{"feature-gates": c.have}, release.Format{Pending: c.pending}); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -63,16 +63,17 @@ func TestDualStackDrift(t *testing.T) {
 func TestPodMTUFitsTheIPv6Tunnel(t *testing.T) {
 	ipv4, ipv6 := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")
 	for name, c := range map[string]struct {
-		host               inventory.Host
-		created, set, want int
+		host      inventory.Host
+		pending   release.Defaults
+		set, want int
 	}{
-		"IPv4":          {inventory.Host{Address: ipv4}, release.Format3, 0, 0},
-		"IPv6":          {inventory.Host{Address: ipv6}, release.Format3, 0, 8930},
-		"dual stack":    {inventory.Host{Address: ipv4, Secondary: ipv6}, release.Format3, 0, 8930},
-		"set in spec":   {inventory.Host{Address: ipv6}, release.Format3, 1400, 1400},
-		"older cluster": {inventory.Host{Address: ipv6}, release.Format2, 0, 0},
+		"IPv4":        {inventory.Host{Address: ipv4}, 0, 0, 0},
+		"IPv6":        {inventory.Host{Address: ipv6}, 0, 0, 8930},
+		"dual stack":  {inventory.Host{Address: ipv4, Secondary: ipv6}, 0, 0, 8930},
+		"set in spec": {inventory.Host{Address: ipv6}, 0, 1400, 1400},
+		"pending":     {inventory.Host{Address: ipv6}, release.IPv6MTU, 0, 0},
 	} {
-		n := components.Node{Spec: &spec.Cluster{}, Host: c.host, Format: release.Format{Created: c.created}, Facts: components.HostFacts{IPv6MTUs: map[netip.Addr]int{ipv6: 9000}}}
+		n := components.Node{Spec: &spec.Cluster{}, Host: c.host, Format: release.Format{Pending: c.pending}, Facts: components.HostFacts{IPv6MTUs: map[netip.Addr]int{ipv6: 9000}}}
 		n.Spec.Spec.Network.MTU = c.set
 		if got := podMTU(n); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)

@@ -17,13 +17,9 @@ func OverheadOf(n spec.Network) int {
 	return Overhead
 }
 
-// FitsIPv6Tunnel reports whether a cluster's default pod MTU allows for the IPv6 tunnel. An older cluster keeps flannel's
-// default, because its running pods have that MTU.
-func FitsIPv6Tunnel(f release.Format) bool { return f.CreatedSince(release.Format3) }
-
 // podMTU returns the MTU of pod interfaces, or 0 for flannel's default.
 func podMTU(n components.Node) int {
-	if mtu := n.Spec.Spec.Network.MTU; mtu > 0 || !FitsIPv6Tunnel(n.Format) {
+	if mtu := n.Spec.Spec.Network.MTU; mtu > 0 || n.Format.Lacks(release.IPv6MTU) {
 		return mtu
 	}
 	for _, a := range n.Host.Addresses() {

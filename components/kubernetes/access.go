@@ -107,7 +107,7 @@ func Authentication(n components.Node) (apiserverv1.AuthenticationConfiguration,
 			}
 		}
 		issuer.UserValidationRules = append(issuer.UserValidationRules, notTheSystem()...)
-		if n.Format.CreatedSince(release.Format8) { // A restored or imported binding would make them administrators.
+		if !n.Format.Lacks(release.KubeadmGroups) { // A restored or imported binding would make them administrators.
 			issuer.UserValidationRules = append(issuer.UserValidationRules, apiserverv1.UserValidationRule{
 				Expression: "!user.groups.exists(group, group.startsWith('kubeadm:'))", Message: "a group of an issuer may not begin with kubeadm:"})
 		}

@@ -13,7 +13,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/containerd"
-	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/pki"
 )
@@ -193,7 +192,7 @@ func NodeLabels(n components.Node) map[string]string {
 		// A GCP instance can be in only one load-balanced instance group, and control planes are in that of the API. On AWS,
 		// backends get node ports opened in their security group.
 		s := n.Spec.Spec
-		cloud := s.Provider.GCP != nil || s.Provider.AWS != nil && n.Format.CreatedSince(release.Format3)
+		cloud := s.Provider.GCP != nil || s.Provider.AWS != nil
 		if cloud && s.Provider.CloudControlled() && !*s.ControlPlane.Schedulable {
 			labels[corev1.LabelNodeExcludeBalancers] = ""
 		}

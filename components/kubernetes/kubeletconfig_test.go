@@ -24,7 +24,7 @@ func TestKubeletConfigOfAPoolOverridesTheClusters(t *testing.T) {
 		!*got.MergeDefaultEvictionSettings || !*got.SeccompDefault {
 		t.Errorf("worker: %+v, %v", got, err)
 	}
-	if pinning := Pinning(KubeletArgs(n)); pinning != "cpu-manager-policy=static reserved-cpus=0" {
+	if pinning := Pinning(KubeletArgs(n)); pinning != "cpu-manager-policy=static kube-reserved=cpu=50m,memory=192Mi reserved-cpus=0 system-reserved=cpu=50m,memory=128Mi" {
 		t.Errorf("pinning = %q", pinning)
 	}
 	n.Host.Role, n.Host.Pool = inventory.ControlPlane, ""
@@ -33,20 +33,17 @@ func TestKubeletConfigOfAPoolOverridesTheClusters(t *testing.T) {
 	}
 }
 
-func TestGracefulShutdownIsTheDefaultOfNewClustersOnly(t *testing.T) {
+func TestGracefulShutdownIsTheDefault(t *testing.T) {
 	for _, tt := range []struct {
-		format release.Format
 		config map[string]any
 		want   time.Duration
 	}{
-		{release.Format{}, nil, 0},
-		{release.Format{}, map[string]any{"shutdownGracePeriod": "6s"}, 6 * time.Second},
-		{release.NewFormat(), nil, 30 * time.Second},
-		{release.NewFormat(), map[string]any{"shutdownGracePeriod": "0s"}, 0},
-		{release.NewFormat(), map[string]any{"featureGates": map[string]bool{"GracefulNodeShutdown": false}}, 0},
+		{map[string]any{"shutdownGracePeriod": "6s"}, 6 * time.Second},
+		{nil, 30 * time.Second},
+		{map[string]any{"shutdownGracePeriod": "0s"}, 0},
+		{map[string]any{"featureGates": map[string]bool{"GracefulNodeShutdown": false}}, 0},
 	} {
 		n := node(t, inventory.Worker, func(s *spec.Cluster) { s.Spec.Kubernetes.KubeletConfig = tt.config })
-		n.Format = tt.format
 		got, err := mergedKubeletConfiguration(n)
 		if err != nil || got.ShutdownGracePeriod.Duration != tt.want || got.ShutdownGracePeriodCriticalPods.Duration != tt.want/3 || (shutdownFiles("a", got) == nil) != (tt.want == 0) {
 			t.Errorf("%+v: got %v and %v, %v", tt, got.ShutdownGracePeriod, got.ShutdownGracePeriodCriticalPods, err)

@@ -10,7 +10,7 @@ import (
 // reservations returns the kubelet's systemReserved and kubeReserved. etcd and the control plane are systemd units, which
 // the scheduler does not count. The values leave room for the add-ons on the smallest hosts that preflight accepts.
 func reservations(n components.Node) (system, kube map[string]string) {
-	if !n.Format.CreatedSince(release.Format2) || customReservations(n) || n.Spec.KubeletLayers(n.Host.Pool).Sets("reservedMemory") {
+	if n.Format.Lacks(release.Reservations) || customReservations(n) || n.Spec.KubeletLayers(n.Host.Pool).Sets("reservedMemory") {
 		return nil, nil
 	}
 	system = map[string]string{"cpu": "50m", "memory": "128Mi"}
@@ -31,6 +31,6 @@ func customReservations(n components.Node) bool {
 
 // Reserves reports whether a node's kubelet keeps any CPU or memory from pods.
 func Reserves(n components.Node) bool {
-	return n.Format.CreatedSince(release.Format2) || customReservations(n) ||
+	return !n.Format.Lacks(release.Reservations) || customReservations(n) ||
 		slices.ContainsFunc([]string{"kubeReserved", "systemReserved", "reservedSystemCPUs"}, n.Spec.KubeletLayers(n.Host.Pool).Sets)
 }

@@ -9,7 +9,6 @@ import (
 	kubeletv1 "k8s.io/kubelet/config/v1beta1"
 
 	"clusterctl/components"
-	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
 )
@@ -17,7 +16,7 @@ import (
 // logindPath sorts after the drop-in of unattended-upgrades, which would limit the delay to 30 seconds.
 const logindPath = "/etc/systemd/logind.conf.d/zz-clusterctl.conf"
 
-// defaultShutdown enables graceful node shutdown on new clusters, and reserves the last third of the period for critical pods.
+// defaultShutdown enables graceful node shutdown, and reserves the last third of the period for critical pods.
 func defaultShutdown(n components.Node, layers spec.KubeletLayers, c *kubeletv1.KubeletConfiguration) {
 	const gate = "GracefulNodeShutdown"
 	enabled, set := c.FeatureGates[gate]
@@ -25,7 +24,7 @@ func defaultShutdown(n components.Node, layers spec.KubeletLayers, c *kubeletv1.
 	if set && !enabled || strings.Contains(flag, gate+"=false") || strings.Contains(flag, "AllBeta=false") || len(c.ShutdownGracePeriodByPodPriority) > 0 {
 		return
 	}
-	if n.Format.CreatedSince(release.Format2) && !layers.Sets("shutdownGracePeriod") {
+	if !layers.Sets("shutdownGracePeriod") {
 		c.ShutdownGracePeriod.Duration = spec.DefaultShutdownGracePeriod
 	}
 	if !layers.Sets("shutdownGracePeriodCriticalPods") {

@@ -23,11 +23,10 @@ type port struct{ protocol, numbers string }
 
 func tcpPort(number int) port { return port{"tcp", strconv.Itoa(number)} }
 
-// RestrictsEtcd reports whether a host's firewall keeps workers and pods from etcd's ports. A pod of an older cluster may
-// be a client of etcd, so that cluster must opt in.
+// RestrictsEtcd reports whether a host's firewall keeps workers and pods from etcd's ports.
 func RestrictsEtcd(n components.Node) bool {
 	clients := n.Spec.Spec.Host.EtcdClients
-	return n.Host.Role != inventory.Worker && (clients == "controlPlane" || clients == "" && n.Format.CreatedSince(release.Format8))
+	return n.Host.Role != inventory.Worker && (clients == "controlPlane" || clients == "" && !n.Format.Lacks(release.EtcdPorts))
 }
 
 func etcdPorts() port {

@@ -17,7 +17,7 @@ import (
 // ManagesFirewalld reports whether up configures firewalld on the hosts that run it. An older cluster already has its
 // operator's rules, which may be stricter, so it must opt in.
 func ManagesFirewalld(s spec.HostSettings, f release.Format) bool {
-	return s.Firewalld == "manage" || s.Firewalld == "" && f.CreatedSince(release.Format2)
+	return s.Firewalld == "manage" || s.Firewalld == "" && !f.Lacks(release.Firewalld)
 }
 
 // Firewalld returns the host's firewalld configuration, or nothing if the cluster does not manage it.

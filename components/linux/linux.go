@@ -3,6 +3,7 @@
 package linux
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,9 +52,9 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 			out = append(out, resource.Dir{Host: host, Path: LocalVolumeDir, Mode: 0o700, Owner: "root:root"})
 		}
 		if n.Facts.NetworkManager {
-			out = append(out, networkManager(host, cniDevices(n)...)...)
+			out = append(out, networkManager(host, network.ForeignOf(n.Spec.Spec.Network).Unmanaged...)...)
 		}
-		if n.Facts.Networkd && n.Format.CreatedSince(release.Format6) && !network.Of(n.Spec.Spec.Network).Brought() {
+		if n.Facts.Networkd && !n.Format.Lacks(release.Networkd) && !network.Of(n.Spec.Spec.Network).Brought() {
 			out = append(out, networkd(host))
 		}
 	}
@@ -103,6 +104,16 @@ type IdentityFile struct {
 	Turns         int    `json:"keyTurns,omitempty"` // how often the cluster's keys had been rotated when the host got them
 
 	Format release.Format `json:"format,omitzero"`
+}
+
+// UnmarshalJSON reads the file that any release wrote, and migrates its format record.
+func (f *IdentityFile) UnmarshalJSON(data []byte) error {
+	type fields IdentityFile
+	if err := json.Unmarshal(data, (*fields)(f)); err != nil || f.UID == "" {
+		return err
+	}
+	f.Format = release.Stored{Format: f.Format}.Migrated().Format
+	return nil
 }
 
 // Identity is the identity file of a cluster's host.

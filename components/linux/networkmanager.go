@@ -6,7 +6,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/network"
-	"clusterctl/components/release"
 	"clusterctl/components/resource"
 )
 
@@ -16,14 +15,6 @@ func networkManager(host string, more ...string) []resource.Resource {
 	devices := slices.Concat(network.Left().Devices, []string{"veth????????"}, more)
 	text := "# Written by clusterctl.\n[keyfile]\nunmanaged-devices+=interface-name:" + strings.Join(devices, ";interface-name:") + "\n"
 	return reloaded(host, "NetworkManager", components.Public(host, "/etc/NetworkManager/conf.d/zz-clusterctl.conf", []byte(text)))
-}
-
-// cniDevices returns the devices of a known CNI. An older cluster with cni: none keeps its configuration file.
-func cniDevices(n components.Node) []string {
-	if pods := n.Spec.Spec.Network; pods.IsPreset() || n.Format.CreatedSince(release.Format3) {
-		return network.ForeignOf(pods).Unmanaged
-	}
-	return nil
 }
 
 // reloaded returns a daemon's configuration files, followed by its reload.

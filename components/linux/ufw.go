@@ -14,7 +14,7 @@ import (
 // ManagesUFW reports whether up configures ufw on the hosts that have it enabled. An older cluster already has its
 // operator's rules, so it must opt in.
 func ManagesUFW(s spec.HostSettings, f release.Format) bool {
-	return s.UFW == "manage" || s.UFW == "" && f.CreatedSince(release.Format6)
+	return s.UFW == "manage" || s.UFW == "" && !f.Lacks(release.UFW)
 }
 
 // ufw returns an application profile with the host's ports, and the rules that the reload keeps in ufw. Each rule has

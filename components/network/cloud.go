@@ -30,7 +30,7 @@ func Tunnels(n spec.Network) (name string, devices []string) {
 // cloudSettings returns the chart values that a preset needs in the spec's cloud.
 func cloudSettings(s spec.Spec) (out []setting) {
 	var requiredBy string
-	if g := s.Provider.GCP; g != nil && g.Revision != 0 { // Without the cluster's state, the spec may belong to a cluster with revision 1.
+	if s.Provider.GCP != nil {
 		requiredBy = "provider.gcp"
 	}
 	if ServesProxyHealth(s) {

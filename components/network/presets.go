@@ -143,7 +143,7 @@ func ciliumSettings(c *spec.Cluster) []setting {
 			setting{path: pool + "PodCIDRList", value: []string{pods.String()}, field: "network.podCIDR", also: []any{pods.String()}},
 			setting{path: pool + "MaskSize", value: n.NodeMaskOf(pods)})
 	}
-	if !c.BeforeFormat8 { // Helm's own certificates expire after a year. The CronJob needs an image that an older cluster's mirror may lack.
+	if !c.HubbleRenewalPending { // Helm's own certificates expire after a year.
 		out = append(out, setting{path: "hubble.tls.auto.method", value: "cronJob"})
 	}
 	if proxied { // Cilium implements hostPort only as part of its kube-proxy replacement.

@@ -7,27 +7,30 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Cluster format versions. Add one when an older clusterctl would undo or misread what this one writes to hosts or to
-// the state, or when a default changes for new clusters.
+// Cluster format versions. Add one, with a migration, when an older clusterctl would undo or misread what this one writes
+// to hosts or to the state.
 const (
 	Format1 = 1 // clusters that record no format
 	Format2 = 2
-	Format3 = 3 // a rollout stops if a workload does not recover
-	Format4 = 4 // the state has an adoption record; only clusters that were adopted from kubeadm have this format
-	Format5 = 5 // the cloud integration defaults to revision 2
-	Format6 = 6 // clusterctl configures ufw, SELinux and systemd-networkd
-	Format7 = 7 // etcd runs its corruption checks
-	Format8 = 8 // stricter OIDC groups, host programs, etcd ports and drains of control planes
+	Format3 = 3
+	Format4 = 4 // only clusters that were adopted from kubeadm had this format
+	Format5 = 5
+	Format6 = 6
+	Format7 = 7
+	Format8 = 8
+	Format9 = 9 // the record lists the defaults that the cluster lacks
 
-	CurrentFormat = Format3 // of every cluster that this clusterctl changes, at least
-	NewestFormat  = Format8 // of a cluster that this clusterctl creates; it cannot change a newer one
+	NewestFormat = Format9 // of every cluster that this clusterctl changes; it cannot change a newer one
 )
 
-// Format is a cluster's format record, stored in its state and on each host. The zero value means Format1.
+// Format is a cluster's format record, stored in its state and on each host. Loading it migrates it; see Stored.
 type Format struct {
 	Version int    `json:"version"`        // newest format that has been applied to the cluster
-	Created int    `json:"created"`        // format at creation; it never changes
+	Created int    `json:"created"`        // format at creation; only migrations read it
 	Tool    string `json:"tool,omitempty"` // clusterctl version that first applied Version
+
+	Kept    Defaults `json:"kept,omitzero"`    // stay off until the spec turns them on
+	Pending Defaults `json:"pending,omitzero"` // stay off until a run applies them
 }
 
 // NewFormat returns the record of a cluster that this clusterctl creates.
@@ -35,22 +38,15 @@ func NewFormat() Format {
 	return Format{Version: NewestFormat, Created: NewestFormat, Tool: ToolVersion()}
 }
 
-// AdoptedFormat returns the record of a cluster from kubeadm. Its workloads already run, so it lacks the later defaults.
+// AdoptedFormat returns the record of a cluster from kubeadm. Finalizing the adoption applies its pending defaults.
 func AdoptedFormat() Format {
-	return Format{Version: Format4, Created: Format3, Tool: ToolVersion()}
+	f := NewFormat()
+	f.Pending = Networkd | CorruptionChecks | Isolation | KubeadmGroups | EtcdPorts
+	return f
 }
 
-// CreatedSince reports whether the cluster was created with the given format or a later one.
-// A new default that would affect running workloads must depend on it.
-func (f Format) CreatedSince(format int) bool { return max(f.Created, Format1) >= format }
-
-// Upgraded returns the record after this clusterctl has changed the cluster. It never lowers the version.
-func (f Format) Upgraded() Format {
-	if f.Version >= CurrentFormat {
-		return f
-	}
-	return Format{Version: CurrentFormat, Created: max(f.Created, Format1), Tool: ToolVersion()}
-}
+// Lacks reports whether a default is off in the cluster.
+func (f Format) Lacks(d Defaults) bool { return (f.Kept | f.Pending).Has(d) }
 
 // Check returns an error if the cluster is too new for this clusterctl to change.
 func (f Format) Check() error {

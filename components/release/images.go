@@ -4,10 +4,10 @@ import "path"
 
 // ImageName returns the name on a cluster's nodes of a bundled image with the given reference.
 //
-// Bundled images differ from upstream's, so new clusters keep them under clusterctl.local, where they cannot replace an
-// image that a workload pulls. Clusters of Format1 keep the bundle's reference, because their pods may use it.
+// Bundled images differ from upstream's, so nodes keep them under clusterctl.local, where they cannot replace an
+// image that a workload pulls.
 func (f Format) ImageName(reference string) string {
-	if !f.CreatedSince(Format2) {
+	if f.Lacks(ImageNames) {
 		return reference
 	}
 	return "clusterctl.local/" + path.Base(reference)

@@ -16,7 +16,7 @@ var module []byte
 // Managed reports whether up configures SELinux on the hosts that have it. Labels would confine the running pods of an
 // older cluster, so it must opt in.
 func Managed(s spec.HostSettings, f release.Format) bool {
-	return s.SELinux == "manage" || s.SELinux == "" && f.CreatedSince(release.Format6)
+	return s.SELinux == "manage" || s.SELinux == "" && !f.Lacks(release.SELinux)
 }
 
 // Labels reports whether a host gets the module.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/components/adoption"
+	"clusterctl/components/release"
 	"clusterctl/e2e/sandbox"
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
@@ -16,6 +17,7 @@ import (
 func kubeadmHost(t *testing.T) (s scenario, adopt, rollBack command) {
 	const dropIn, timer = "/etc/systemd/system/kubelet.service.d/20-site.conf", "/etc/systemd/system/etcd-backup.timer"
 	desired := desiredState(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 0, "  network: {cni: none}\n"), phasetest.NewSecrets(t))
+	desired.Format = release.AdoptedFormat()
 	desired.Adoption = &state.Adoption{Stage: state.Converting, Hosts: map[string]state.AdoptedHost{"cp-1": {Masks: []string{dropIn}}}}
 	const kubelet = sandbox.PackageUnitDir + "/kubelet.service"
 	s = scenario{host: "cp-1", files: sandbox.Files{
@@ -59,7 +61,7 @@ func adoptionRollback(t *testing.T) scenario {
 func adoptionFinalized(t *testing.T) scenario {
 	s, adopt, _ := kubeadmHost(t)
 	s.files["/var/lib/kubelet/pki/kubelet.key"] = sandbox.Text("key")
-	s.interrupted = command{adopt.desired, cluster.Request{AdoptionStep: cluster.Finalize}, phases.Finalize()}
+	s.interrupted = command{adopt.desired, cluster.Request{AdoptionStep: cluster.Finalize, Defaults: release.AllDefaults}, phases.Finalize()}
 	s.next = s.interrupted
 	return s.after(t, adopt)
 }

@@ -164,15 +164,16 @@ func TestCloudFeaturesWorkInEveryCombination(t *testing.T) {
 	}
 }
 
-func TestCloudRevisionOfAnExistingClusterChangesOnlyOnRequest(t *testing.T) {
+func TestCloudRevisionOfAnExistingClusterChangesWithAnOrdinaryUp(t *testing.T) {
 	s, err := combination{"gcp", "cilium", "none", true, true, false}.parse()
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir, inv := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev"), phasetest.HostsOf(t, s)
+	var request cluster.Request
 	prepare := func(revised bool) inputs.Prepared {
 		t.Helper()
-		p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: dir, Now: phasetest.Noon, Rand: rand.Reader})
+		p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: dir, Now: phasetest.Noon, Rand: rand.Reader, Request: request})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -193,7 +194,11 @@ func TestCloudRevisionOfAnExistingClusterChangesOnlyOnRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	prepare(false)
-	s.Spec.Provider.GCP.Revision = spec.CloudRevision2
+	request.Defaults = release.AllDefaults
+	prepare(true)
+	s.Spec.Provider.GCP.Revision = spec.CloudRevision1
+	prepare(false)
+	request.Defaults, s.Spec.Provider.GCP.Revision = 0, spec.CloudRevision2
 	prepare(true)
 }
 

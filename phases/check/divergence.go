@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"clusterctl/components"
-	"clusterctl/components/etcd"
-	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
@@ -87,15 +85,4 @@ func risksEtcdData(in Input) bool {
 		}
 	}
 	return false
-}
-
-// corruptionChecks tells a cluster with an earlier format how to turn on etcd's own checks.
-func corruptionChecks(_ context.Context, in Input) []finding.Finding {
-	c := in.Cluster
-	gates := etcd.FeatureGates(c.Spec.Spec.Etcd.Args, c.Format)
-	if len(c.Inventory.Members()) < 2 || strings.Contains(gates, "InitialCorruptCheck") && strings.Contains(gates, "CompactHashCheck") {
-		return nil
-	}
-	return []finding.Finding{{Check: "etcd-members", Severity: finding.SeverityWarning, Message: "not all of etcd's own corruption checks are on",
-		Remedy: remedy.Textf("to turn them on with a rolling restart of etcd, set spec.etcd.args: {feature-gates: %q}", etcd.FeatureGates(c.Spec.Spec.Etcd.Args, release.NewFormat()))}}
 }

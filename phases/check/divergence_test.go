@@ -2,16 +2,10 @@ package check
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
-	"clusterctl/phases/access"
-	"clusterctl/phases/cluster"
-	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
-	"clusterctl/provision/inventory"
-	"clusterctl/provision/spec"
 )
 
 func TestEtcdDivergenceNamesTheMinority(t *testing.T) {
@@ -28,20 +22,5 @@ func TestEtcdDivergenceNamesTheMinority(t *testing.T) {
 		if len(found) != min(len(want), 1) || want != "" && !strings.HasSuffix(found[0].Text(), want) {
 			t.Errorf("got %v, want %q", found, want)
 		}
-	}
-}
-
-func TestCorruptionChecksAreOfferedToOlderClusters(t *testing.T) {
-	c := &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}}}
-	c.Inventory.Hosts = slices.Repeat([]inventory.Host{{Role: inventory.ControlPlane}}, 3)
-	in := Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c}}}
-	const gates = "InitialCorruptCheck=true,CompactHashCheck=true"
-	found := corruptionChecks(t.Context(), in)
-	if len(found) != 1 || found[0].Remedy != `to turn them on with a rolling restart of etcd, set spec.etcd.args: {feature-gates: "`+gates+`"}` {
-		t.Errorf("findings %v", found)
-	}
-	c.Spec.Spec.Etcd.Args = map[string]string{"feature-gates": gates}
-	if found := corruptionChecks(t.Context(), in); len(found) > 0 {
-		t.Errorf("after the remedy: %v", found)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/release"
@@ -19,11 +20,8 @@ const kubeadmAdmins = "kubeadm:cluster-admins"
 // kubeadmAdminsCheck only warns, so spec.host.ignorePreflight does not list it.
 const kubeadmAdminsCheck = "kubeadm-admins"
 
-// issuersOfKubeadmGroups returns the issuers whose tokens may name kubeadm's administrators as a group.
-func issuersOfKubeadmGroups(in Input) (urls []string) {
-	if in.Cluster.Format.CreatedSince(release.Format8) {
-		return nil
-	}
+// issuersOfKubeadmAdmins returns the issuers whose tokens may name kubeadm's administrators as a group, if its binding exists.
+func issuersOfKubeadmAdmins(ctx context.Context, in Input) (urls []string) {
 	for _, j := range in.Cluster.Spec.Spec.Authentication.JWT {
 		groups := j.ClaimMappings.Groups
 		possible := groups.Expression != "" || groups.Claim != "" && strings.HasPrefix(kubeadmAdmins, groups.Prefix)
@@ -31,16 +29,22 @@ func issuersOfKubeadmGroups(in Input) (urls []string) {
 			urls = append(urls, j.Issuer.URL)
 		}
 	}
-	return urls
-}
-
-// claimableAdmins warns only if the binding exists.
-func claimableAdmins(ctx context.Context, in Input) []finding.Finding {
-	urls := issuersOfKubeadmGroups(in)
 	if len(urls) == 0 {
 		return nil
 	}
-	if _, err := in.Kube.RbacV1().ClusterRoleBindings().Get(ctx, kubeadmAdmins, metav1.GetOptions{}); err != nil {
+	if _, err := in.Kube.RbacV1().ClusterRoleBindings().Get(ctx, kubeadmAdmins, metav1.GetOptions{}); apierrors.IsNotFound(err) {
+		return nil
+	}
+	return urls
+}
+
+// claimableAdmins warns while the API servers still accept kubeadm's groups.
+func claimableAdmins(ctx context.Context, in Input) []finding.Finding {
+	if !in.Cluster.Format.Lacks(release.KubeadmGroups) {
+		return nil
+	}
+	urls := issuersOfKubeadmAdmins(ctx, in)
+	if len(urls) == 0 {
 		return nil
 	}
 	return []finding.Finding{{Check: kubeadmAdminsCheck, Severity: finding.SeverityWarning,

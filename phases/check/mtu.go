@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"clusterctl/components/flannel"
+	"clusterctl/components/release"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
@@ -44,7 +45,7 @@ func podMTU(_ context.Context, in Input) ([]finding.Finding, error) {
 		case network.MTU > most:
 			out = append(out, finding.Refusal(h.Name, fmt.Sprintf("spec.network.mtu must be at most %d, but is %d; %s", most, network.MTU, cause), ""))
 		case network.MTU > 0:
-		case flannel.FitsIPv6Tunnel(in.Cluster.Format):
+		case !in.Cluster.Format.Lacks(release.IPv6MTU):
 			if most < minIPv6MTU {
 				out = append(out, finding.Refusal(h.Name, fmt.Sprintf("pods would get MTU %d, but IPv6 needs at least %d; %s", most, minIPv6MTU, cause), ""))
 			}

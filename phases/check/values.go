@@ -13,7 +13,7 @@ func ambiguousValues(_ context.Context, in Input) (out []finding.Finding) {
 	s := in.Cluster.Spec
 	for _, p := range s.Warnings {
 		severity := finding.SeverityWarning
-		if p.StopsCreation && in.Fresh && in.Operation == Up && in.Cluster.Adoption == nil {
+		if p.BlocksUp && in.Cluster.Ordinary {
 			severity = finding.SeverityError
 		}
 		out = append(out, finding.Finding{Check: "addons", Severity: severity, Remedy: p.Suggestion,

@@ -44,21 +44,26 @@ func (c *Model) KubeletDisruptsPods(h inventory.Host) bool {
 
 // IsWorkload reports whether a drain would evict a pod that does not belong to a bundled add-on.
 func (c *Model) IsWorkload(p *corev1.Pod) bool {
-	if kube.DaemonPod(p) || kube.NodeOwned(p) || kube.VolumeHelperPod(p) || kube.PodEnded(p) {
+	return !kube.DaemonPod(p) && !kube.NodeOwned(p) && !kube.VolumeHelperPod(p) && !kube.PodEnded(p) && !c.IsAddonPod(p)
+}
+
+// IsAddonPod reports whether a pod belongs to a Deployment or DaemonSet of a bundled add-on.
+func (c *Model) IsAddonPod(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(p)
+	if owner == nil {
 		return false
 	}
-	owner := metav1.GetControllerOfNoCopy(p)
-	if owner == nil || owner.Kind != "ReplicaSet" {
-		return true
+	kind, name := owner.Kind, owner.Name
+	if kind == "ReplicaSet" {
+		kind, name = "Deployment", strings.TrimSuffix(name, "-"+p.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
 	}
-	deployment := strings.TrimSuffix(owner.Name, "-"+p.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
 	for _, a := range c.Addons {
 		if !a.Own && slices.ContainsFunc(a.Objects, func(r resource.Resource) bool {
 			m, ok := r.(resource.Manifest)
-			return ok && m.Object.GetKind() == "Deployment" && m.Object.GetNamespace() == p.Namespace && m.Object.GetName() == deployment
+			return ok && m.Object.GetKind() == kind && m.Object.GetNamespace() == p.Namespace && m.Object.GetName() == name
 		}) {
-			return false
+			return true
 		}
 	}
-	return true
+	return false
 }

@@ -62,6 +62,9 @@ type Request struct {
 	Deferral *Deferral // nil if the run applies all removals of the spec
 
 	AdoptionStep AdoptionStep
+
+	Ordinary bool             // the run is an up that is no step of a recovery or of another operation
+	Defaults release.Defaults // the pending defaults that the run may apply
 }
 
 // Replacement is a request to replace one host. The zero value replaces nothing.
@@ -89,6 +92,8 @@ type Model struct {
 	Etcd    EtcdStatus
 	Live    LiveSettings
 	Scaling *scaling.Record // see Snapshot
+
+	NewDefaults release.Defaults // were pending before this run, which applies them
 
 	Running   Versions // the versions that run on the reachable hosts
 	Emulating Versions // the minor versions that these components emulate

@@ -67,20 +67,20 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 			EnforcesPolicies: c.Live.EnforcesPolicies || r.Enforces, NodeMaskIPv6: max(r.NodeMaskIPv6, c.Live.NodeMaskIPv6),
 		}
 	}
+	c.resolveFormat(snapshot.Reports)
 	c.markSuperseded(snapshot)
 	c.resolveStandby(snapshot)
 	c.countKubeadm(snapshot)
 	return c
 }
 
-// resolveIdentity decides which cluster the hosts belong to: its format, and which etcd cluster has its data.
+// resolveIdentity decides which etcd cluster has the data.
 func (c *Model) resolveIdentity(snapshot Snapshot) {
 	c.Etcd.Members, c.Etcd.CertificatesExpired = snapshot.Members, snapshot.CertificatesExpired
 	if leader, ok := snapshot.Members.Leader(); ok {
 		c.Etcd.Leader = leader.Name
 	}
 	c.judgeRestore(snapshot)
-	c.learnFormat(snapshot.Reports)
 	c.lookForData(snapshot.Facts)
 	c.found(snapshot)
 }

@@ -130,7 +130,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if err != nil {
 		return Prepared{}, err
 	}
-	src.Spec = withCloudRevision(src.Spec, id.Format)
+	src.Spec = withPendingDefaults(src.Spec, id.Format.Pending&^src.Request.Defaults)
 	var restore *cluster.Restore
 	var begun state.Restore
 	if src.Backup != nil {
@@ -163,9 +163,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		addons = append(policies, addons...) // A policy affects only the pods that are created after it.
 	}
 	if src.OwnAddons != nil {
-		s := *src.Spec
-		s.BeforeFormat8 = !id.Format.CreatedSince(release.Format8)
-		own, err := src.OwnAddons(ctx, &s, addons)
+		own, err := src.OwnAddons(ctx, src.Spec, addons)
 		if value, ok := errors.AsType[*network.ValueError](err); ok {
 			return Prepared{}, remedy.Refuse("%s: %v", src.Spec.Origin(value.Field()), err)
 		}
@@ -200,7 +198,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	}
 	c, err := cluster.Provisional(cluster.Desired{
 		Spec: src.Spec, Inventory: src.Inventory, Release: rel, Secrets: secrets, Identity: cluster.EtcdIdentity(id),
-		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
+		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format,
 		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned, Leaked: id.Leaked, Applied: id.Bundles},
 	}, cluster.Snapshot{Bundles: src.Bundles}, src.Request)
 	return Prepared{Cluster: c, Fresh: !found, Issued: issued, Turns: turns, identity: id, outdated: outdated}, err
@@ -236,7 +234,6 @@ func (p Prepared) Save(dir *state.Dir) error {
 	if p.Cluster.Begun.ID == "" {
 		id.Restore, id.RestoredAt = nil, p.Cluster.RestoredAt
 	}
-	id.AdoptionFinalized = id.Finalized() // before the format can change
 	id.Format, id.Adoption = p.Cluster.Format, p.Cluster.NextAdoption()
 	id.Uncleaned = p.Cluster.StillUncleaned()
 	if what := p.Cluster.Revokes; what != "" && !slices.Contains(id.Leaked, what) {

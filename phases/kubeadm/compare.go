@@ -84,7 +84,7 @@ func behavior(c *spec.Cluster, read func(path string) []byte) map[string]string 
 	s := c.Spec
 	k := s.Kubernetes
 	k.KubeletConfig, k.KubeletArgs, k.KubeProxyArgs, k.APIServerArgs, k.ControllerManagerArgs, k.SchedulerArgs = nil, nil, nil, nil, nil, nil
-	out := flatten(spec.Spec{Kubernetes: k, Authentication: s.Authentication, Host: spec.HostSettings{Swap: s.Host.Swap, Firewalld: s.Host.Firewalld}})
+	out := flatten(spec.Spec{Kubernetes: k, Authentication: s.Authentication, Host: spec.HostSettings{Swap: s.Host.Swap, Firewalld: s.Host.Firewalld, UFW: s.Host.UFW, SELinux: s.Host.SELinux}})
 	for field, value := range out {
 		if strings.HasSuffix(field, "Path") {
 			out[field] = hidden(string(read(value)))

@@ -150,6 +150,12 @@ func (t *translation) node(m *Machine) (p profile, h spec.Host) {
 	if m.runs("firewalld") {
 		t.out.Host.Firewalld = "ignore"
 	}
+	if m.Facts.UFW {
+		t.out.Host.UFW = "ignore"
+	}
+	if m.Facts.SELinuxTools {
+		t.out.Host.SELinux = "ignore"
+	}
 	return p, h
 }
 

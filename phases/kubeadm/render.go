@@ -25,6 +25,8 @@ func comments() map[string]string {
 		"disable-admission-plugins":        "includes the plugins that only clusterctl enables by default",
 		"encryption=none":                  "remove to encrypt Secrets, then run: certs rotate --encryption-key",
 		"firewalld=ignore":                 "remove to let clusterctl open its ports",
+		"ufw=ignore":                       "remove to let clusterctl open its ports",
+		"selinux=ignore":                   "remove to label the cluster's files and confine pods",
 		"kubeReserved":                     "remove both reservations to use clusterctl's",
 		"metrics=none":                     "remove to install metrics-server",
 		"podPidsLimit=-1":                  "remove to limit each pod to 4096 processes",

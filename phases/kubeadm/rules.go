@@ -72,7 +72,7 @@ var harmless = sync.OnceValue(func() []pattern {
 // from those of the cluster's own settings.
 var standard = sync.OnceValue(func() []pattern {
 	return []pattern{
-		when(`kube-apiserver --(audit-log-.*|goaway-chance|kubelet-certificate-authority|shutdown-.*|tls-cipher-suites)|etcd --auto-compaction-.*|kube-controller-manager --kube-api-.*`, unset, anything),
+		when(`kube-apiserver --(audit-log-.*|goaway-chance|kubelet-certificate-authority|shutdown-.*|tls-cipher-suites)|etcd --(auto-compaction-.*|watch-progress-notify-interval)|kube-controller-manager --kube-api-.*`, unset, anything),
 		when(`kubelet tlsCipherSuites|node label node-role\.kubernetes\.io/.*`, unset, anything),
 		when(`\S+ --profiling|kube-apiserver --enable-bootstrap-token-auth`, `true`, `false`),
 		when(`kube-apiserver --etcd-servers`, `https://127\.0\.0\.1:2379`, anything),

@@ -72,7 +72,7 @@ func (o *Operation) FinalizeAdoption(ctx context.Context) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	run := o.upRun()
+	run := o.ordinaryRun()
 	run.Adoption, run.Runbook = cluster.Finalize, phases.Finalize()
 	run.Question = fmt.Sprintf("Finalize the adoption of cluster %q? It cannot return to kubeadm afterwards.", o.Spec.Metadata.Name)
 	run.Notes = []string{
@@ -136,7 +136,7 @@ func (v *View) refuseKubeadm() bool {
 // requireStage refuses a command unless the adoption is at one of the stages.
 func (o *Operation) requireStage(id state.Identity, action string, stages ...state.AdoptionStage) error {
 	switch a := id.Adoption; {
-	case a == nil && id.Finalized():
+	case a == nil && id.AdoptionFinalized:
 		return remedy.Refuse("cannot %s: the adoption of cluster %s is final; %s", action, o.Spec.Metadata.Name,
 			remedy.Textf("to apply changes to the spec: clusterctl up %s", o.Spec.Path))
 	case a == nil:

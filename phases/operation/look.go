@@ -59,7 +59,7 @@ type View struct {
 
 // Look asks the provider and the hosts, and compares. It changes nothing.
 func (o *Operation) Look(ctx context.Context) (View, error) {
-	return o.look(ctx, o.upRun(), check.Plan)
+	return o.look(ctx, o.ordinaryRun(), check.Plan)
 }
 
 // checks selects and runs rows of the table of cluster checks.
@@ -109,6 +109,11 @@ func (o *Operation) lookOnce(ctx context.Context, run Run, with checks) (View, e
 	}
 	if err := o.ask(ctx, &v, with); err != nil {
 		return v, err
+	}
+	if v.mustKeepDefaults() {
+		o.Close()
+		run.KeepDefaults = true
+		return o.look(ctx, run, with)
 	}
 	if err := o.planStandby(&v); err != nil {
 		return v, err
@@ -292,6 +297,7 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 	}
 	v.noteLeavers(seen)
 	v.noteKept()
+	v.noteDefaults()
 	runbook := o.requested(v.run.Runbook)
 	if c.Deferral != nil && o.Unattended && len(c.Obsolete)+len(c.Remnants) > 0 && o.lackedRun() != nil {
 		runbook = slices.DeleteFunc(runbook, func(p engine.Phase) bool { return p.Name == "obsolete" }) // A newer commit may have added them.

@@ -27,6 +27,9 @@ type Run struct {
 	Installs  string // the host that both runs of a replacement are about
 	Teardown  bool   // the run removes the whole cluster
 
+	Ordinary     bool // see ordinaryRun
+	KeepDefaults bool // an ordinary run leaves the defaults that affect workloads pending
+
 	Skip         []string // workers that the run treats as down
 	KeepMachines bool     // machines that differ from the spec are a note instead of a refusal
 
@@ -165,6 +168,7 @@ func (o *Operation) confirm(ctx context.Context, run Run, question string) error
 func (o *Operation) request(run Run, inv inventory.Inventory) cluster.Request {
 	out := cluster.Request{Replace: run.Replace, Clean: run.Remove.Allow, Revokes: o.revokes, Purge: o.Remove.Purge, Teardown: run.Teardown, AdoptionStep: run.Adoption,
 		Deferral: o.deferral(run)}
+	out.Ordinary, out.Defaults = run.Ordinary, o.defaults(run)
 	for _, h := range inv.Hosts {
 		if o.Untouched != nil && o.Untouched(h) {
 			out.Untouched = append(out.Untouched, h.Name)

@@ -36,7 +36,9 @@ type Result struct {
 
 // Up makes the cluster what the spec says: look, ask, lock, hosts, look again, apply. There is a result also where
 // the run continued without some hosts, which is the error then.
-func (o *Operation) Up(ctx context.Context) (*Result, error) { return o.Reconcile(ctx, o.upRun()) }
+func (o *Operation) Up(ctx context.Context) (*Result, error) {
+	return o.Reconcile(ctx, o.ordinaryRun())
+}
 
 // Reconcile plans a run, asks for confirmation and applies it.
 func (o *Operation) Reconcile(ctx context.Context, run Run) (*Result, error) {

@@ -97,7 +97,10 @@ func TestPodsAreLetThroughTheWayOfUFW(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		runCases(t, []checkCase{{"ufw", onW1(func(r *observe.Report) { r.Firewall, r.Dropping = report.Firewall, report.Dropping }), want}})
+		runCases(t, []checkCase{{"ufw", func(in *Input) {
+			in.Spec.Spec.Host.UFW = "ignore"
+			change(*in, "w1", func(r *observe.Report) { r.Firewall, r.Dropping = report.Firewall, report.Dropping })
+		}, want}})
 	}
 	const do = "ufw route allow from 10.244.0.0/16 && ufw route allow to 10.244.0.0/16"
 	on := found{"w1", "firewall", SeverityWarning, []string{"ufw is active"}}
@@ -111,7 +114,7 @@ func TestPodsAreLetThroughTheWayOfUFW(t *testing.T) {
 // TestAHostForEtcdNeedsNothingOfPods: neither their kernel nor their ports.
 func TestAHostForEtcdNeedsNothingOfPods(t *testing.T) {
 	in := good(t)
-	in.Inventory.Hosts[1].Role = inventory.Etcd
+	in.Inventory.Hosts[1].Role, in.Spec.Spec.Host.UFW = inventory.Etcd, "ignore"
 	change(in, "w1", func(r *observe.Report) {
 		r.Modules, r.NFT, r.Filesystems, r.Firewall = nil, "", nil, "ufw"
 		r.Listening = everyAddress(10250)

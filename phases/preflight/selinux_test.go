@@ -20,7 +20,7 @@ func TestSELinuxIsRefusedOnlyWithoutAContainerPolicy(t *testing.T) {
 	older := func(setting string) func(*Input) {
 		return func(in *Input) {
 			enforcing("debian", "tools", "containers")(in)
-			in.Format, in.Spec.Spec.Host.SELinux = release.Format{}, setting
+			in.Format, in.Spec.Spec.Host.SELinux = release.Format{Kept: release.SELinux}, setting
 		}
 	}
 	runCases(t, []checkCase{

@@ -52,14 +52,17 @@ func TestStockHosts(t *testing.T) {
 	}
 	runCases(t, []checkCase{
 		{"firewalld in a new cluster", firewalld("", release.NewFormat()), nil},
-		{"firewalld in an older cluster", firewalld("", release.Format{}), w1Warning("firewall", "to configure firewalld automatically, set spec.host.firewalld: manage; or ")},
-		{"an older cluster opts in", firewalld("manage", release.Format{}), nil},
+		{"firewalld in an older cluster", firewalld("", release.Format{Kept: release.Firewalld}), w1Warning("firewall", "to configure firewalld automatically, set spec.host.firewalld: manage; or ")},
+		{"an older cluster opts in", firewalld("manage", release.Format{Kept: release.Firewalld}), nil},
 		{"a new cluster opts out", firewalld("ignore", release.NewFormat()), w1Warning("firewall", "udp 8472")},
 		{"unreadable zones", func(in *Input) {
-			firewalld("manage", release.Format{})(in)
+			firewalld("manage", release.Format{Kept: release.Firewalld})(in)
 			onW1(func(r *observe.Report) { r.FirewalldZones = nil })(in)
 		}, w1Error("firewall", "zones cannot be read", "make sure that this command works on the host: firewall-cmd --list-all-zones")},
-		{"another CNI plugin", func(in *Input) { firewalld("manage", release.Format{})(in); in.Spec.Spec.Network.CNI = "none" },
+		{"another CNI plugin", func(in *Input) {
+			firewalld("manage", release.Format{Kept: release.Firewalld})(in)
+			in.Spec.Spec.Network.CNI = "none"
+		},
 			w1Warning("firewall", "open the ports of your CNI plugin between the nodes, or list them in spec.network.ports")},
 		{"AppArmor without its parser", onW1(func(r *observe.Report) { r.AppArmor = true }), w1Warning("programs", "unconfined", "apt-get install apparmor")},
 	})

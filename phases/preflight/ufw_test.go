@@ -20,7 +20,7 @@ func TestUFWNeedsNoManualRulesInNewClusters(t *testing.T) {
 	runCases(t, []checkCase{
 		{"a new cluster", ufw("", release.NewFormat()), nil},
 		{"a new cluster opts out", ufw("ignore", release.NewFormat()), manual},
-		{"an adopted cluster", ufw("", release.AdoptedFormat()), manual},
-		{"an older cluster opts in", ufw("manage", release.Format{}), nil},
+		{"an older cluster", ufw("", release.Format{Kept: release.UFW}), manual},
+		{"an older cluster opts in", ufw("manage", release.Format{Kept: release.UFW}), nil},
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"time"
 
-	"clusterctl/components/release"
 	"clusterctl/provision/file"
 	"clusterctl/provision/inventory"
 )
@@ -73,11 +72,6 @@ type Directory struct {
 	Path  string `json:"path"`
 	Mode  string `json:"mode"`
 	Owner string `json:"owner"`
-}
-
-// Finalized reports whether the cluster came from kubeadm and cannot return to it. Earlier releases left only Format4 to show that.
-func (id Identity) Finalized() bool {
-	return id.AdoptionFinalized || id.Adoption == nil && id.Format.Version == release.Format4
 }
 
 // At returns a copy of the record with another stage.

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/components/release"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
 	"clusterctl/provision/file"
@@ -203,7 +204,7 @@ func TestInventoryAndIdentityRoundTrip(t *testing.T) {
 		Name: "cp1", Role: inventory.ControlPlane, Address: netip.MustParseAddr("2001:db8::11"),
 		SSH: inventory.SSH{Address: "cp1.example.test", Port: 22, User: "root", Bastion: &inventory.SSH{Address: "b"}},
 	}}}
-	id := Identity{ClusterUID: "u", Name: "dev", SpecPath: "dev.yaml", EtcdToken: "t", EtcdMembers: []Member{{"cp1", "https://192.0.2.11:2380"}}, EtcdClusterID: "1"}
+	id := Identity{ClusterUID: "u", Name: "dev", SpecPath: "dev.yaml", EtcdToken: "t", EtcdMembers: []Member{{"cp1", "https://192.0.2.11:2380"}}, EtcdClusterID: "1", Format: release.NewFormat()}
 	if err := d.SaveInventory(inv); err != nil {
 		t.Fatal(err)
 	}

@@ -37,7 +37,7 @@ type Identity struct {
 
 	Adoption *Adoption `json:"adoption,omitempty"` // nil unless an adoption is open
 
-	AdoptionFinalized bool `json:"adoptionFinalized,omitempty"` // see Finalized
+	AdoptionFinalized bool `json:"adoptionFinalized,omitempty"` // the cluster came from kubeadm and cannot return to it
 
 	// Uncleaned lists the removed hosts that were unreachable. An empty list is stored, because the admission policy for
 	// these hosts stays once it exists: a run updates objects before it starts nodes, but deletes them only at its end.

@@ -25,7 +25,7 @@ func (p *Provider) knownHostsPath() string { return provision.KnownHostsPath(p.o
 // login says how the hosts are logged in to.
 func (p *Provider) login(s *spec.Cluster) layout.Login {
 	c := s.Spec.Provider.Cloud()
-	key := c.KeyPath
+	key := s.Beside(c.KeyPath)
 	if key == "" {
 		key = filepath.Join(p.sshDir(), "id_ed25519")
 	}

@@ -207,7 +207,7 @@ func (v *validator) checkEtcdInheritance() {
 		parts[3] = "controlPlane"
 		from := strings.Join(parts, ".")
 		if _, set := v.read.at[from]; set && !slices.ContainsFunc(v.read.blanks, func(p *field.Path) bool { return p.String() == from }) {
-			v.refuseInNewClusters(empty, "is empty, so the etcd machines get the value of "+from,
+			v.blockUp(empty, "is empty, so the etcd machines get the value of "+from,
 				`omit the field to use that value; for none, write [] for a list, {} for tags, or "#!/bin/sh" for a script`)
 		}
 	}
@@ -217,7 +217,7 @@ func (v *validator) checkScript(path *field.Path, text string) {
 	if text != "" && !strings.HasPrefix(text, "#!") {
 		v.add(path, "must be a script that starts with #!, such as #!/bin/sh", "")
 	} else if first, rest, _ := strings.Cut(text, "\n"); isFolded(strings.Fields(strings.TrimPrefix(first, "#!")), rest) {
-		v.refuseInNewClusters(path, "has its commands on the #! line, so the script fails; YAML joins the lines of a value that is quoted or follows >", useLiteralBlock)
+		v.blockUp(path, "has its commands on the #! line, so the script fails; YAML joins the lines of a value that is quoted or follows >", useLiteralBlock)
 	}
 }
 

@@ -55,3 +55,10 @@ func (d *document) fromCluster(l *layer, path string) string {
 	}
 	return absolutePath(resolved)
 }
+
+func absolutePath(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		return abs
+	}
+	return path
+}

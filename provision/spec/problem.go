@@ -25,8 +25,8 @@ type Problem struct {
 	Message string `json:"message"`
 	// Suggestion says what to write instead; may be empty.
 	Suggestion remedy.Text `json:"suggestion,omitempty"`
-	// StopsCreation is set for a warning about a value that earlier releases accepted, and that a new cluster must not have.
-	StopsCreation bool `json:"-"`
+	// BlocksUp is set for a warning about a value that cannot work as written. It blocks up, but no recovery.
+	BlocksUp bool `json:"-"`
 }
 
 // String is the problem without its place: field: message; suggestion.

@@ -27,16 +27,14 @@ type Cluster struct {
 	File string `json:"-"`
 	Path string `json:"-"`
 	Hash string `json:"-"`
-	// BeforeFormat8 is set for a cluster whose preset keeps the defaults of the release that created it.
-	BeforeFormat8 bool `json:"-"`
+	// HubbleRenewalPending is set for a run that must not yet give the Cilium preset that default.
+	HubbleRenewalPending bool `json:"-"`
 	// TrustedFile is set by LoadUntrusted.
 	TrustedFile string `json:"-"`
 	// Origins has FILE:LINE by field path if the spec has bases.
 	Origins map[string]string `json:"-"`
 	// Warnings lists valid values that may not mean what their author meant.
 	Warnings []Problem `json:"-"`
-	// SetsStuckBudget is false if upgradePolicy.stuckBudget has its default because the user did not set it.
-	SetsStuckBudget bool `json:"-"`
 }
 
 // Metadata names the cluster.
@@ -395,13 +393,13 @@ type HostSettings struct {
 	NoProxy []string `json:"noProxy,omitempty"`
 	// Factor for the time limits of clusterctl, of the systemd units and of leader election, for slow hosts. Default 1.
 	TimeoutScale int `json:"timeoutScale,omitempty" jsonschema:"minimum=1,maximum=100"`
-	// manage opens the cluster's ports on hosts that run firewalld; ignore leaves firewalld unchanged. Default manage (clusters created with format 1: ignore).
+	// manage opens the cluster's ports on hosts that run firewalld; ignore leaves firewalld unchanged. Default manage, unless an older cluster has kept ignore.
 	Firewalld string `json:"firewalld,omitempty" jsonschema:"enum=manage,enum=ignore"`
-	// manage opens the cluster's ports and pod traffic on hosts with an enabled ufw; ignore leaves ufw unchanged. Default manage (clusters created before format 6: ignore).
+	// manage opens the cluster's ports and pod traffic on hosts with an enabled ufw; ignore leaves ufw unchanged. Default manage, unless an older cluster has kept ignore.
 	UFW string `json:"ufw,omitempty" jsonschema:"enum=manage,enum=ignore"`
-	// Which hosts a managed firewalld or ufw admits to etcd's ports 2379 and 2380: controlPlane admits control-plane and etcd hosts, cluster also admits workers and pods. Default controlPlane (clusters created before format 8: cluster).
+	// Which hosts a managed firewalld or ufw admits to etcd's ports 2379 and 2380: controlPlane admits control-plane and etcd hosts, cluster also admits workers and pods. Default controlPlane.
 	EtcdClients string `json:"etcdClients,omitempty" jsonschema:"enum=controlPlane,enum=cluster"`
-	// manage labels the cluster's files and confines pods on hosts with SELinux and a container policy; ignore does neither. Default manage (clusters created before format 6: ignore).
+	// manage labels the cluster's files and confines pods on hosts with SELinux and a container policy; ignore does neither. Default manage, unless an older cluster has kept ignore.
 	SELinux string `json:"selinux,omitempty" jsonschema:"enum=manage,enum=ignore"`
 	// Names of preflight checks whose findings are warnings instead of errors.
 	IgnorePreflight []string `json:"ignorePreflight,omitempty"`
@@ -415,9 +413,9 @@ type UpgradePolicy struct {
 	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$,default=10%"`
 	// Time limit for draining a node. A terminating pod always gets its full grace period. Default 5m.
 	DrainTimeout string `json:"drainTimeout,omitempty" jsonschema:"default=5m"`
-	// Action when a drain times out: stop the run, skip the node, or delete the pods regardless of PodDisruptionBudgets. Default stop. If this field is not set, a cluster that was created before cluster format 8 only warns when pods block the drain of a control plane or of its only worker in an upgrade.
+	// Action when a drain times out: stop the run, skip the node, or delete the pods regardless of PodDisruptionBudgets. Default stop.
 	StuckBudget string `json:"stuckBudget,omitempty" jsonschema:"enum=stop,enum=skip,enum=delete,default=stop"`
-	// How long the workloads of a node may take to become ready again before the next node is disrupted. 0s turns the wait off. Default 10m. At the limit, the run stops. If this field is not set, a cluster that was created with cluster format 1 or 2 only warns.
+	// How long the workloads of a node may take to become ready again before the next node is disrupted. 0s turns the wait off. Default 10m. At the limit, the run stops.
 	WorkloadTimeout string `json:"workloadTimeout,omitempty"`
 	// Conditions that must hold before each node is disrupted.
 	Checks []RolloutCheck `json:"checks,omitempty"`

@@ -43,7 +43,7 @@ func TestUnworkableValuesStopOnlyNewClusters(t *testing.T) {
 			t.Errorf("%s: %v", provider, err)
 		case want == "" && len(c.Warnings) > 0:
 			t.Errorf("%s: %v", provider, c.Warnings)
-		case want != "" && (len(c.Warnings) != 1 || !c.Warnings[0].StopsCreation || c.Warnings[0].Line < 13 || !strings.Contains(c.Warnings[0].String(), want)):
+		case want != "" && (len(c.Warnings) != 1 || !c.Warnings[0].BlocksUp || c.Warnings[0].Line < 13 || !strings.Contains(c.Warnings[0].String(), want)):
 			t.Errorf("%s: %+v, want %q", provider, c.Warnings, want)
 		case strings.Contains(provider, "[], ") && len(c.Spec.Provider.AWS.Etcd.AdditionalSecurityGroups) > 0:
 			t.Errorf("an empty list inherits %v", c.Spec.Provider.AWS.Etcd.AdditionalSecurityGroups)

@@ -340,10 +340,10 @@ func (v *validator) warn(path *field.Path, message string, suggestion remedy.Tex
 	v.c.Warnings = append(v.c.Warnings, Problem{File: at.file, Line: at.line, Column: at.column, Field: path.String(), Message: message, Suggestion: suggestion})
 }
 
-// refuseInNewClusters warns about a value that does not work as written. An existing cluster keeps its effect.
-func (v *validator) refuseInNewClusters(path *field.Path, message string, suggestion remedy.Text) {
+// blockUp reports a value that does not work as written. See Problem.BlocksUp.
+func (v *validator) blockUp(path *field.Path, message string, suggestion remedy.Text) {
 	v.warn(path, message, suggestion)
-	v.c.Warnings[len(v.c.Warnings)-1].StopsCreation = true
+	v.c.Warnings[len(v.c.Warnings)-1].BlocksUp = true
 }
 
 // unreadable reports whether a field's value has been reported already, so that nothing may be concluded from it.

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/components/bundle"
 	"clusterctl/components/bundle/transport"
+	"clusterctl/components/release"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -64,7 +65,7 @@ func withOtherSources(err error, kubernetes string) error {
 // installedBundle returns what a published bundle must match, which is nothing for a new cluster or version. It returns false
 // if the cluster has bundles of its own, and the state has no checksums for this one.
 func installedBundle(id state.Identity, kubernetes, arch string) (record state.BundleRecord, known bool) {
-	known = id.ClusterUID == "" || id.Format.Version > 0 || len(id.Bundles) > 0
+	known = id.ClusterUID == "" || !id.Format.Lacks(release.ImageNames) || len(id.Bundles) > 0
 	for _, r := range id.Bundles {
 		if r.Kubernetes == kubernetes && r.Arch == arch {
 			return r, true

@@ -119,9 +119,6 @@ func (o *clusterOptions) on(path string, do func(*session) error) error {
 
 // session begins the work on a cluster of a spec that was read.
 func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
-	for _, warning := range c.ResolveLoginPaths() {
-		o.notice("", "warning: "+warning)
-	}
 	o.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
 	addPresetWarnings(c)
 	timescale.Raise(o.ctx, c.Spec.Host.TimeoutScale)

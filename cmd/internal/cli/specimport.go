@@ -196,7 +196,6 @@ func (i *specImport) open(ctx context.Context, name, address string) (host.Host,
 	if err != nil {
 		return nil, err
 	}
-	c.ResolveLoginPaths()
 	inv, err := static.New().Inventory(ctx, c)
 	if err != nil {
 		return nil, err

@@ -44,7 +44,7 @@ func addPresetWarnings(c *spec.Cluster) {
 		return // The commands that need the chart report the error.
 	}
 	for _, conflict := range network.Conflicts(c, chart.Values) {
-		p := spec.Problem{Field: conflict.Field(), Message: conflict.Reason, StopsCreation: true}
+		p := spec.Problem{Field: conflict.Field(), Message: conflict.Reason, BlocksUp: true}
 		p.File, p.Line = c.Position(p.Field)
 		c.Warnings = append(c.Warnings, p)
 	}

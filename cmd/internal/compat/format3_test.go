@@ -69,10 +69,9 @@ func TestReleasedAdoptionStaysOpen(t *testing.T) {
 		must(t, p.Save(dir))
 		saved, _, err := dir.Identity()
 		must(t, err)
-		if saved.Format.Version < release.Format4 || saved.Format.Created != release.Format3 {
+		if saved.Format != id.Format || !saved.Format.Lacks(release.Isolation) || saved.AdoptionFinalized {
 			t.Errorf("format %+v", saved.Format)
 		}
-		saved.Format = id.Format
 		keepsAll(t, "adopted/state/identity.json", saved)
 	})
 }

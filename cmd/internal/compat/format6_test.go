@@ -45,14 +45,14 @@ func TestReleasedBundleKeepsItsChosenVersions(t *testing.T) {
 	})
 }
 
-func TestReleasedFormatSelectsUFWAndSELinux(t *testing.T) {
+func TestReleasedClusterKeepsUFWAndSELinux(t *testing.T) {
 	eachRelease(t, func(t *testing.T, name string) {
 		s, err := spec.Load("cluster.yaml")
 		must(t, err)
 		id, _, err := openState(t, "plain").Identity()
 		must(t, err)
 		must(t, id.Format.Check())
-		format, want := id.Format.Upgraded(), createdFormat[name] >= release.Format6
+		format, want := id.Format, createdFormat[name] >= release.Format6
 		if ufw, labels := linux.ManagesUFW(s.Spec.Host, format), selinux.Managed(s.Spec.Host, format); ufw != want || labels != want {
 			t.Errorf("ufw %t, SELinux %t, want %t", ufw, labels, want)
 		}
@@ -64,7 +64,7 @@ func TestReleasedAdoptionStaysFinalized(t *testing.T) {
 		id, _, err := openState(t, "finalized").Identity()
 		must(t, err)
 		keepsAll(t, "finalized/identity.json", id)
-		if !id.Finalized() {
+		if !id.AdoptionFinalized {
 			t.Error("the adoption is not finalized")
 		}
 	})

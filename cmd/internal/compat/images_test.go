@@ -17,7 +17,7 @@ import (
 	"clusterctl/provision/spec"
 )
 
-func TestOnlyNewClustersUseTheProjectsImageNames(t *testing.T) {
+func TestAClusterUsesTheProjectsImageNamesUnlessTheyArePending(t *testing.T) {
 	t.Chdir("testdata/releases/4abefdb")
 	s, err := spec.Load("cluster.yaml")
 	must(t, err)

@@ -105,7 +105,7 @@ func keepsValues[T any](t *testing.T, name string, stored []byte, opened T) {
 	must(t, err)
 	got := leaves(text, "", map[string]string{})
 	for at, want := range leaves(stored, "", map[string]string{}) {
-		if got[at] != want && got[migrated[at]] != want {
+		if got[at] != want && got[migrated[at]] != want && at != ".format.version" && at != ".format.tool" { // Loading raises the version.
 			t.Errorf("%s: %s is %.40q, want %.40q", name, at, got[at], want)
 		}
 	}
@@ -229,7 +229,7 @@ func TestAReleasedClusterKeepsItsBundleAndDefaults(t *testing.T) {
 		must(t, p.Save(dir))
 		id, _, err := dir.Identity()
 		must(t, err)
-		if id.Format.Version != max(release.CurrentFormat, createdFormat[name]) || id.Format.Created != createdFormat[name] {
+		if id.Format.Version != release.NewestFormat || id.Format.Created != createdFormat[name] {
 			t.Errorf("format %+v", id.Format)
 		}
 		if recorded, _ := cluster.RecordedManifest(id, b.Kubernetes, b.Arch); len(recorded.Artifacts) != len(b.Artifacts()) {

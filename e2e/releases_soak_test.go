@@ -1,0 +1,127 @@
+//go:build soak
+
+package e2e
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"clusterctl/e2e/harness"
+)
+
+func TestHAClusterOfFormat1GetsTodaysDefaults(t *testing.T) { updatesHACluster(t, "4abefdb") }
+func TestHAClusterOfFormat7GetsTodaysDefaults(t *testing.T) { updatesHACluster(t, "203ce93a") }
+func TestHAClusterOfFormat8GetsTodaysDefaults(t *testing.T) { updatesHACluster(t, "acf68c86") }
+
+func TestBackupOfFormat1IsRestored(t *testing.T) { restoresBackup(t, "4abefdb") }
+func TestBackupOfFormat8IsRestored(t *testing.T) { restoresBackup(t, "acf68c86") }
+
+// TestCloudStackOfFormat8Opens plans, updates and deletes the machines that the latest release created.
+//
+//suite:make pulumi
+func TestCloudStackOfFormat8Opens(t *testing.T) {
+	previous := previousBinary(t, "acf68c86")
+	d := harness.NewDatacenter(t, harness.VSphere(), "e2e-vsphere")
+	d.Run(t, vsphereSpec(t), []harness.Scenario{
+		{Name: "KeepsTheMachines", Run: func(t *testing.T, c *harness.Cluster) {
+			runPrevious(t, previous, c, "up", c.Spec, "--yes")
+			bootID := func() string {
+				return c.Shell(t, c.Name+"-cp-1", "systemctl show --property InvocationID systemd-journald")
+			}
+			before := bootID()
+			upAgainInTheCloud(t, d, c)
+			if d.RequireInstances(t, "cp-1", "cp-2", "cp-3", "default-1"); bootID() != before {
+				t.Error("a machine was recreated")
+			}
+		}},
+		{Name: "DownLeavesNothing", Needs: "KeepsTheMachines", Run: harness.With(d, downInTheCloud)},
+	})
+}
+
+func runPrevious(t *testing.T, previous string, c *harness.Cluster, args ...string) {
+	t.Helper()
+	harness.Command{Program: previous, Args: args, Env: c.Env}.Run(t).Exits(t, 0)
+}
+
+// updatesHACluster requires that one up keeps the pods, the data and the API of an earlier release's cluster, and gives its
+// hosts the units of a new cluster.
+func updatesHACluster(t *testing.T, commit string) {
+	const plane, worker = "e2e-update-cp-1", "e2e-update-default-1"
+	previous := previousBinary(t, commit)
+	c := harness.NewCluster(t, "e2e-update", `apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: e2e-update}
+spec:
+  kubernetes: {version: `+harness.KubernetesVersion+`}
+  provider: {local: {}}
+  controlPlane: {replicas: 3}
+  workers: [{name: default, replicas: 1}]
+`)
+	runPrevious(t, previous, c, "up", c.Spec, "--yes")
+	c.ImportImage(t, worker)
+	c.Kubectl(t, "run", "survivor", "--image="+harness.TestImage, "--image-pull-policy=Never", "--restart=Never")
+	c.Kubectl(t, "wait", "--for=condition=Ready", "pod/survivor", "--timeout=60s")
+	container := func() string { return c.Shell(t, worker, "crictl ps --quiet --name survivor") }
+	started := container()
+
+	ledger := c.StartLedger(t)
+	client := harness.StartClient(t, c.BalancedClient(t, worker), 50*time.Millisecond, time.Second)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	harness.StopClient(t, client)
+	if acknowledged, lost := ledger.Close(t); acknowledged == 0 || len(lost) > 0 {
+		t.Errorf("%d of %d writes were lost", len(lost), acknowledged)
+	}
+	if now := container(); now != started || started == "" {
+		t.Errorf("the pod's container is %q, before %q", now, started)
+	}
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+	c.VerifyHA(t)
+
+	units := func(c *harness.Cluster) string {
+		const list = `cd /etc/systemd/system && for f in clusterctl-*.* containerd.service etcd.service kube*.service /etc/containerd/config.toml; do
+			if [ -f "$f" ]; then stat --format '%n %a' "$f" && cat "$f"; fi; done`
+		return c.Shell(t, plane, list) + c.Shell(t, worker, list)
+	}
+	updated := units(c)
+	text, err := os.ReadFile(c.Spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fresh := harness.NewCluster(t, c.Name, string(text))
+	fresh.CLI(t, "up", fresh.Spec, "--yes").Exits(t, 0)
+	if want := units(fresh); updated != want {
+		t.Errorf("the updated hosts have these files:\n%s\nnew hosts have:\n%s", updated, want)
+	}
+}
+
+// restoresBackup brings back a cluster that has lost its control plane and its state, from the backup of an earlier release.
+func restoresBackup(t *testing.T, commit string) {
+	previous, r := previousBinary(t, commit), harness.NewRack(t, "e2e-rack")
+	reader, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	state := "  state: {ageRecipients: [" + reader.Recipient().String() + "]}\n"
+	c := harness.NewCluster(t, "e2e-earlier", r.Spec("e2e-earlier", r.Machines(t, "first"))+state, "CLUSTERCTL_AGE_IDENTITY="+reader.String())
+	runPrevious(t, previous, c, "up", c.Spec, "--yes")
+	c.Kubectl(t, "create", "secret", "generic", "kept", "--from-literal=key=value")
+	runPrevious(t, previous, c, "etcd", "backup", c.Spec)
+
+	r.Destroy(t, "first")
+	backups := t.TempDir()
+	if err := errors.Join(os.CopyFS(backups, os.DirFS(filepath.Join(c.StateDir(), "backups"))), os.RemoveAll(c.StateDir())); err != nil {
+		t.Fatal(err)
+	}
+	c.Write(t, r.Spec("e2e-earlier", r.Machines(t, "second"))+state)
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", harness.Glob(t, filepath.Join(backups, "*.db"))[0], "--yes").Exits(t, 0)
+	if got := c.Kubectl(t, "get", "secret/kept", "--output=go-template={{.data.key | base64decode}}"); got != "value" {
+		t.Errorf("the Secret has the value %q", got)
+	}
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+}

@@ -1,0 +1,20 @@
+package inputs
+
+import (
+	"cmp"
+
+	"clusterctl/components/release"
+	"clusterctl/provision/spec"
+)
+
+// withPendingDefaults returns the spec with the previous values of the pending defaults that add-ons depend on.
+func withPendingDefaults(s *spec.Cluster, pending release.Defaults) *spec.Cluster {
+	if pending.Has(release.CloudIntegration) && s.Spec.Provider.Cloud() != nil {
+		s = s.WithCloud(func(c *spec.CloudSettings) { c.Revision = cmp.Or(c.Revision, spec.CloudRevision1) })
+	}
+	if pending.Has(release.HubbleRenewal) && s.Spec.Network.CNI == "cilium" {
+		s = new(*s)
+		s.HubbleRenewalPending = true
+	}
+	return s
+}
