@@ -26,7 +26,7 @@ func (c *Cluster) hostKeyUses(s SSHSettings, address, route string) (out []use) 
 	if file == "" || file == "~/.ssh/known_hosts" {
 		file = "known_hosts"
 	}
-	for _, path := range []string{c.Beside(file), c.Beside("../" + file)} { // See ResolveLoginPaths.
+	for _, path := range []string{c.Beside(file), c.Beside("../" + file)} { // The specs may be in a subdirectory of the checkout.
 		for _, known := range knownKeys(path, net.JoinHostPort(address, strconv.Itoa(cmp.Or(s.Port, DefaultSSHPort)))) {
 			out = append(out, use{effect: acceptsHostKey, value: route, scope: ssh.FingerprintSHA256(known.Key)})
 		}

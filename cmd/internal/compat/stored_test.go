@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,10 +37,10 @@ func read(t *testing.T, path string) []byte {
 
 // createdFormat is the format of the clusters that each release created.
 var createdFormat = map[string]int{"9df3ef0": release.Format1, "4abefdb": release.Format1, "427cb431": release.Format2, "3c9427d3": release.Format3, "44ac0d1c": release.Format6,
-	"203ce93a": release.Format7}
+	"203ce93a": release.Format7, "acf68c86": release.Format8}
 
 // continues names the release whose fixtures fill in those that a later release lacks.
-var continues = map[string]string{"203ce93a": "44ac0d1c"}
+var continues = map[string]string{"203ce93a": "44ac0d1c", "acf68c86": "203ce93a"}
 
 // eachRelease runs test in a writable copy of each release's fixtures.
 func eachRelease(t *testing.T, test func(t *testing.T, name string)) {
@@ -49,7 +50,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, name string)) {
 		t.Run(r.Name(), func(t *testing.T) {
 			dir := t.TempDir()
 			must(t, os.CopyFS(dir, os.DirFS("testdata/releases/"+r.Name())))
-			if earlier := continues[r.Name()]; earlier != "" {
+			for earlier := continues[r.Name()]; earlier != ""; earlier = continues[earlier] {
 				must(t, copyMissing(dir, os.DirFS("testdata/releases/"+earlier)))
 			}
 			t.Chdir(dir)
@@ -113,11 +114,11 @@ func keepsValues[T any](t *testing.T, name string, stored []byte, opened T) {
 
 func TestReleasedSpecsAreValid(t *testing.T) {
 	eachRelease(t, func(t *testing.T, _ string) {
-		specs, err := os.ReadDir("specs")
+		specs, err := filepath.Glob("specs/*")
 		must(t, err)
-		for _, s := range specs {
+		for _, s := range append(specs, "cluster.yaml") {
 			var out bytes.Buffer
-			if code := cli.Execute(t.Context(), []string{"spec", "validate", "specs/" + s.Name()}, cli.Streams{Out: &out, Err: &out}); code != 0 {
+			if code := cli.Execute(t.Context(), []string{"spec", "validate", s}, cli.Streams{Out: &out, Err: &out}); code != 0 {
 				t.Errorf("exit code %d: %s", code, &out)
 			}
 		}
@@ -146,10 +147,10 @@ func openState(t *testing.T, form string) *state.Dir {
 	dir := state.Open(filepath.Join(t.TempDir(), "cluster.yaml"), "dev")
 	keys := read(t, "age-identity.txt")
 	dir.Sealed.Identities = func() ([]age.Identity, error) { return age.ParseIdentities(bytes.NewReader(keys)) }
-	switch form {
-	case "bucket":
+	switch {
+	case form == "bucket":
 		dir.Shared = bucketObjects{}
-	case packedState:
+	case strings.HasSuffix(form, state.PackedSuffix):
 		must(t, dir.Unpack(read(t, form)))
 	default:
 		must(t, os.CopyFS(dir.Path(), os.DirFS(form)))
