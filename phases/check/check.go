@@ -100,7 +100,7 @@ func Blocking(ctx context.Context, op Operation, in Input) ([]finding.Finding, e
 
 // State runs the checks of how the state is stored, which need no survey.
 func State(ctx context.Context, in Input) ([]finding.Finding, error) {
-	return run(ctx, in, func(c Check) bool { return c.Code == "state-encryption" || c.Code == recipientsCheck })
+	return run(ctx, in, func(c Check) bool { return c.Code == stateEncryptionCheck || c.Code == recipientsCheck })
 }
 
 // AfterRun runs the checks that warn at the end of a run.

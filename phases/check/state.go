@@ -8,6 +8,8 @@ import (
 	"clusterctl/provision/spec"
 )
 
+const stateEncryptionCheck = "state-encryption"
+
 // exposed predicts the refusals of the code that writes keys and snapshots, so that a run stops before its first change.
 func exposed(_ context.Context, in Input) ([]finding.Finding, error) {
 	c := in.Cluster.Spec
@@ -27,7 +29,7 @@ func reportExposure(c *spec.Cluster, e *state.Exposure, continues bool) []findin
 	case e == nil:
 		return nil
 	case continues:
-		return []finding.Finding{{Check: "state-encryption", Severity: finding.SeverityWarning, Message: e.Message, Remedy: e.Remedy}}
+		return []finding.Finding{{Check: stateEncryptionCheck, Severity: finding.SeverityWarning, Message: e.Message, Remedy: e.Remedy}}
 	}
 	return []finding.Finding{finding.Refusal(c.Path, e.Message, e.Remedy)}
 }

@@ -60,7 +60,7 @@ func Checks() []Check {
 		{Code: "reboot-identity", Blocks: Reboot, Needs: reboots,
 			Doc: "Each machine that is to be rebooted identifies itself as that host of this cluster.",
 			Run: plain(rebootIdentities)},
-		{Code: "state-encryption", Blocks: always,
+		{Code: stateEncryptionCheck, Blocks: always,
 			Doc: "Keys and snapshots are encrypted before they are stored in a bucket, and never for the published test key. A restore, a recovery, a repair or a revocation may update unencrypted keys that the bucket already has.",
 			Run: exposed},
 		{Code: recipientsCheck, Blocks: always,

@@ -14,7 +14,7 @@ import (
 // ordinaryRun is the up or upgrade that a user has asked for, as opposed to a step of another operation.
 func (o *Operation) ordinaryRun() Run {
 	run := o.upRun()
-	run.Ordinary = true
+	run.Ordinary = o.deferral(run) == nil
 	return run
 }
 
