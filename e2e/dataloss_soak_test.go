@@ -22,7 +22,7 @@ func unmountedEtcdDiskIsNotRestoredOver(t *testing.T, c *harness.Cluster) {
 	const advice = "mount the disk at /var/lib/etcd"
 	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0)
 	c.Kubectl(t, "create", "configmap", "after-the-backup")
-	c.Shell(t, truePlane, `systemctl stop etcd && mv /var/lib/etcd /srv/disk && mkdir -m 700 /var/lib/etcd &&
+	c.Shell(t, truePlane, `systemctl stop etcd && mkdir /srv/disk && mount --bind /var/lib/etcd /srv/disk && umount /var/lib/etcd &&
 		echo '/srv/disk /var/lib/etcd none bind,nofail 0 0' >>/etc/fstab && systemctl start --no-block etcd`)
 	c.CLI(t, "doctor", c.Spec).Exits(t, 1).Says(t, advice)
 	c.CLI(t, "etcd", "restore", c.Spec, "--from", "latest", "--yes").Exits(t, 1).Says(t, advice)
