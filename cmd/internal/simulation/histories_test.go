@@ -117,7 +117,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 revoke:kubeconfig@8",
 		"found:1 grow rotate:service-account-key undo-rotation@24",
 		"found:3 partition:cp-3 replace:w-2=1",
-		"found:etcd partition:etcd-1 job:certificates=1",
+		"found:etcd partition:etcd-1 job:certificates=0 rotate:etcd=1",
 		"found:1 partition:w-1 restore=4",
 		"found:1 power-off:w-2 remove:w-1=1",
 		"found:etcd revoke:state@103:power-off:cp-2 older-state",
