@@ -12,7 +12,7 @@ import (
 func (c *Model) resolveFormat(reports map[string]observe.Report) {
 	c.learnFormat(reports)
 	if !c.Reversible() {
-		c.NewDefaults = c.Format.Pending & c.Request.Defaults
+		c.NewDefaults = c.Format.Pending & c.Defaults
 		c.Format.Pending &^= c.NewDefaults
 	}
 }
