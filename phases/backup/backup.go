@@ -107,7 +107,7 @@ func sources(ctx context.Context, e *access.Clients, to event.Sink) []string {
 	if len(d.Suspects) > 0 && len(d.Majority) == 0 {
 		warn("the snapshot may have corrupt data, because these etcd members differ and none has a majority: " + strings.Join(d.Suspects, ", "))
 	}
-	return slices.DeleteFunc(leaderLast(e.EtcdNames(), list), func(name string) bool {
+	return slices.DeleteFunc(leaderLast(holders(e, list), list), func(name string) bool {
 		m, _ := list.Find(name, "")
 		wrong := m.Split || m.Corrupt && len(list) > 1 || len(d.Majority) > 0 && slices.Contains(d.Suspects, name)
 		if wrong {
@@ -115,6 +115,22 @@ func sources(ctx context.Context, e *access.Clients, to event.Sink) []string {
 		}
 		return wrong
 	})
+}
+
+// holders returns the members that can have the data. While etcd moves to other hosts, those of the spec have yet to join.
+func holders(e *access.Clients, list etcdapi.Members) []string {
+	names := e.EtcdNames()
+	if e.Cluster.Inventory.ExternalEtcd || list == nil {
+		return names
+	}
+	var out []string
+	for _, m := range list {
+		if m.Voter && m.Alive && !slices.Contains(names, m.Name) && m.Endpoint != "" {
+			out = append(out, m.Endpoint)
+		}
+	}
+	joined := slices.DeleteFunc(names, func(name string) bool { m, _ := list.Find(name, ""); return !m.Voter })
+	return append(joined, out...)
 }
 
 func leaderLast(members []string, list etcdapi.Members) []string {
