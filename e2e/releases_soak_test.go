@@ -82,9 +82,9 @@ spec:
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	c.VerifyHA(t)
 
-	units := func(c *harness.Cluster) string {
+	units := func(c *harness.Cluster) string { // The renewal dates depend on when the certificates were issued.
 		const list = `cd /etc/systemd/system && for f in clusterctl-*.* containerd.service etcd.service kube*.service /etc/containerd/config.toml; do
-			if [ -f "$f" ]; then stat --format '%n %a' "$f" && cat "$f"; fi; done`
+			if [ -f "$f" ]; then stat --format '%n %a' "$f" && sed '/^OnCalendar=20/d' "$f"; fi; done`
 		return c.Shell(t, plane, list) + c.Shell(t, worker, list)
 	}
 	updated := units(c)

@@ -63,7 +63,7 @@ func TestSwapOfTheOnlyControlPlaneReadsTheOutgoingAPI(t *testing.T) {
 		s.exits(0, "up --yes")
 		must(t, history.BindVolume(t.Context(), s.api("cp-1"), "cp-1"))
 		s.layOut("cp-2 w-1")
-		s.exits(1, "plan", "the data of PVC default/data exists only on this host")
+		s.exits(2, "plan --detailed-exitcode", "the data of PVC default/data exists only on this host") // spec.allowRemove names the host.
 		must(t, s.api("cp-1").CoreV1().PersistentVolumes().Delete(t.Context(), "data", metav1.DeleteOptions{}))
 		if r := s.exits(2, "plan --detailed-exitcode"); strings.Contains(r.Stdout+r.Stderr, "cannot check") {
 			t.Error(r)
