@@ -129,9 +129,15 @@ func TestDiagnosisWithAHundredWorkers(t *testing.T) {
 func TestReplacementEndsTheRolloutThatItFinishes(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach(three + " w-1")
-		s.version = versions[1]
-		s.layOut(three + " w-1")
-		s.run("up --yes", &history.Interruption{After: 30})
+		s.edit("kubernetes: {", "kubernetes: {apiServerArgs: {event-ttl: 2h}, ")
+		kill, steps := &history.Interruption{}, 0
+		s.watch = func(change string) {
+			if steps++; kill.After == 0 && strings.Contains(change, "kube-apiserver.service") {
+				kill.After = steps + 3
+			}
+		}
+		s.run("up --yes", kill)
+		s.watch = nil
 		s.exits(0, "plan", "has not finished")
 		s.exits(0, "replace SPEC w-1 --force --yes")
 		if r := s.exits(0, "plan --detailed-exitcode"); strings.Contains(r.Stdout+s.exits(0, "doctor").Stdout, "has not finished") {
