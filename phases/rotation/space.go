@@ -38,19 +38,22 @@ func freeQuota(ctx context.Context, e *access.Clients) int64 {
 	return free
 }
 
-// reserve returns nil if an object of that size may be written. It spends at most half of the free quota between two
-// compactions, because etcd's pages are not full.
+// amplification is the space that a rewritten byte can need until its previous revision is gone. A compaction copies
+// each page from which it deletes a key, and such a page has several other values.
+const amplification = 8
+
+// reserve returns nil if an object of that size may be written.
 func (s *etcdSpace) reserve(ctx context.Context, size int) error {
 	const overhead = 1024 // the key, the encryption envelope and etcd's metadata
 	need := int64(size) + overhead
 	if s.budget < need && !s.started {
-		s.budget, s.started = s.free(ctx)/2, true
+		s.budget, s.started = s.free(ctx)/amplification, true
 	}
 	if s.budget < need {
 		if err := s.compact(ctx); err != nil {
 			return err
 		}
-		s.budget = s.free(ctx) / 2
+		s.budget = s.free(ctx) / amplification
 	}
 	if s.budget < need {
 		return remedy.With(errors.New("etcd's quota has no room to write the remaining Secrets, so the previous key is kept"),

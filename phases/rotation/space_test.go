@@ -14,7 +14,7 @@ func TestRewritingSecretsStaysWithinTheQuota(t *testing.T) {
 		refusal     string
 	}{
 		{free: 8000 * mebibyte},
-		{free: 86 * mebibyte, compactions: 3},
+		{free: 86 * mebibyte, compactions: 16},
 		{free: mebibyte, compactions: 1, refusal: "raise spec.etcd.quota or delete unused objects, then run the same command again"},
 	} {
 		var history int64
@@ -28,7 +28,7 @@ func TestRewritingSecretsStaysWithinTheQuota(t *testing.T) {
 			if err = space.reserve(t.Context(), mebibyte); err == nil {
 				history += mebibyte
 			}
-			if history > tt.free/2 {
+			if history > tt.free/8 {
 				t.Fatalf("%d bytes free: %d bytes of history", tt.free, history)
 			}
 		}
