@@ -100,10 +100,14 @@ func until(ctx context.Context, name, what string, to event.Sink, holds func(con
 	defer cancel()
 	tick := time.NewTicker(pause)
 	defer tick.Stop()
+	var err error
 	for {
-		err := holds(ctx)
-		if err == nil {
+		attempt := holds(ctx)
+		if attempt == nil {
 			return nil
+		}
+		if err == nil || ctx.Err() == nil { // An attempt that the deadline ended hides the reason.
+			err = attempt
 		}
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: "hosts", Host: name, Text: "host " + what, Err: err})
 		select {
