@@ -92,7 +92,7 @@ func overdue(newest, now time.Time, interval time.Duration) bool {
 }
 
 func judgeOffSite(newest, now time.Time, interval time.Duration, err error, do remedy.Text) []finding.Finding {
-	f := finding.Finding{Check: OffSiteCheck, Severity: finding.SeverityError, Remedy: do}
+	f := finding.Finding{Check: "offsite-backup", Severity: finding.SeverityError, Remedy: do}
 	switch {
 	case !overdue(newest, now, interval):
 		return nil
