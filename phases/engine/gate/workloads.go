@@ -65,6 +65,7 @@ func workloadGate(e *engine.Env, title string, read reader, namespace, name stri
 			reason = available(ctx, e, read, namespace, name)
 			return reason
 		},
+		Busy: func(context.Context) bool { return errors.Is(reason, errAwaitsEviction) },
 		GiveUp: func(ctx context.Context) error {
 			last := refusal(ctx, e.Kube, read, namespace, name)
 			if before == nil {
@@ -259,17 +260,24 @@ func lacksImage(p corev1.Pod) error {
 	return nil
 }
 
+// errAwaitsEviction prolongs a wait, because Kubernetes leaves pods on an unreachable node for five minutes by default.
+var errAwaitsEviction = errors.New("Kubernetes has not yet evicted the pods on unavailable nodes")
+
 // rolledOut: every wanted pod is ready, on a node that is. The controller's own word will not do: a Deployment is available
 // with a pod less, which of one is none. A pod on a host that this run goes without is not waited for; one must be ready
 // in any case. The error tells what keeps the first pod that is not.
 func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, without func(node string) bool) error {
 	good, lost, trouble, serves := int32(0), int32(0), "", false
+	stranded := 0 // lost pods that Kubernetes will evict
 	for _, p := range pods {
 		why := podTrouble(p)
 		works := why == "" && readyNodes[p.Spec.NodeName] && p.Status.Phase == corev1.PodRunning && p.DeletionTimestamp == nil
 		switch serves = serves || works; {
 		case without(p.Spec.NodeName): // also one that is being deleted there for good
 			lost++
+			if p.DeletionTimestamp == nil && !w.everywhere {
+				stranded++
+			}
 		case p.DeletionTimestamp != nil:
 		case why != "" && trouble == "":
 			trouble = fmt.Sprintf("\n%s: %s", podTitle(p), why)
@@ -279,7 +287,7 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 			trouble = fmt.Sprintf("\n%s: its node is not ready", podTitle(p))
 		}
 	}
-	steps := int(max(w.want-w.newest, 0) + w.former + max(w.want-good, 0))
+	steps := int(max(w.want-w.newest, 0) + w.former + max(w.want-good, 0)) + stranded
 	switch {
 	case !w.seen:
 		return errors.New("the workload's controller has not processed the change yet")
@@ -289,6 +297,8 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 		return health.Remaining(steps, fmt.Errorf("%d of %d pods are updated%s", w.newest, w.want, trouble))
 	case w.former > lost:
 		return health.Remaining(steps, fmt.Errorf("old pods still running: %d%s", w.former, trouble))
+	case !serves && stranded > 0 && trouble == "":
+		return health.Remaining(steps, fmt.Errorf("0 of %d pods ready: %w", w.want, errAwaitsEviction))
 	case good < w.want-lost || !serves:
 		return health.Remaining(steps, fmt.Errorf("%d of %d pods ready%s", good, w.want, trouble))
 	}
