@@ -91,6 +91,11 @@ func (l Members) Alive() int {
 // answer may be out of reach from here alone.
 func (l Members) Lost() bool { return len(l) > 0 && l.Alive() == 0 }
 
+// Superseded reports whether a member's host runs a cluster that was restored after this one.
+func (l Members) Superseded() bool {
+	return slices.ContainsFunc(l, func(m Entry) bool { return m.Later })
+}
+
 // Quorum is how many voters must agree.
 func (l Members) Quorum() int { return len(l.Voters())/2 + 1 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -93,7 +92,7 @@ func (c *Model) CleanSuperseded(names []string) *remedy.Repair {
 
 // MissedRestore returns the repair of a state whose etcd cluster runs beside a later one, or nil.
 func (c *Model) MissedRestore() *remedy.Repair {
-	if !slices.ContainsFunc(c.Etcd.Members, func(m etcdapi.Entry) bool { return m.Later }) {
+	if !c.Etcd.Members.Superseded() {
 		return nil
 	}
 	r := remedy.Run(remedy.RecoverState, "use the state from after the restore; if there is no copy, update this one from the hosts", remedy.Clusterctl("state recover", c.Spec.Path))

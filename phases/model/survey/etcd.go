@@ -36,7 +36,8 @@ func (s *survey) observeEtcd(ctx context.Context, early <-chan etcdapi.Members) 
 		return ctx.Err()
 	}
 	if err == nil {
-		out.Members, out.NothingServes = list, list.Lost()
+		// The list is that of the recorded cluster. A cluster that was restored later can serve without it.
+		out.Members, out.NothingServes = list, list.Lost() && !(list.Superseded() && s.AnyServing(ctx))
 		return nil
 	}
 	if runs {
