@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -150,22 +149,8 @@ func (c *Client) DisownNode(ctx context.Context, node string, restore func(n *co
 	})
 }
 
-// RemoveRecord deletes the list of the objects that clusterctl has applied. The objects stay.
-func (c *Client) RemoveRecord(ctx context.Context) error {
-	return Deleted(c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Delete(ctx, recordName, metav1.DeleteOptions{}))
-}
-
 // Created reports whether an object exists and has the label of the objects that clusterctl has created.
 func (c *Client) Created(ctx context.Context, m resource.Manifest) (bool, error) {
 	live, err := c.Get(ctx, m.Object)
 	return err == nil && made(live), Deleted(err)
-}
-
-// Applied returns the key names of the objects that clusterctl has applied.
-func (c *Client) Applied(ctx context.Context) ([]string, error) {
-	list, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, recordName, metav1.GetOptions{})
-	if err != nil {
-		return nil, Deleted(err)
-	}
-	return slices.Collect(maps.Values(list.Data)), nil
 }

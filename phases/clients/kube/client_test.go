@@ -19,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/kubernetes/fake"
 	ktest "k8s.io/client-go/testing"
 
@@ -153,7 +154,8 @@ func mergeInto(o, patch object) {
 func (s *server) remove(w http.ResponseWriter, r *http.Request) {
 	var only metav1.DeleteOptions
 	o, ok := s.objects[r.URL.Path]
-	if err := json.NewDecoder(r.Body).Decode(&only); err != nil || !ok {
+	body, _ := io.ReadAll(r.Body) // A short body does not decode.
+	if _, _, err := scheme.Codecs.UniversalDeserializer().Decode(body, nil, &only); err != nil || !ok {
 		s.fail(w, apierrors.NewNotFound(schema.GroupResource{Resource: "configmaps"}, r.URL.Path))
 		return
 	}

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -17,7 +15,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -87,14 +84,6 @@ func (c *Client) RecordNames(ctx context.Context, names ...string) error {
 	return c.record(ctx, entries)
 }
 
-// Forget removes an object or a release from the list.
-func (c *Client) Forget(ctx context.Context, name string) error {
-	return c.note(ctx, map[string]any{
-		"data":     map[string]any{entry(name): nil},
-		"metadata": map[string]any{"annotations": map[string]any{crdsAnnotation(name): nil}},
-	})
-}
-
 // canonical returns an object's name without a namespace where its kind is in none: people may have given one, which the API
 // ignores.
 func (c *Client) canonical(name string) (string, error) {
@@ -111,33 +100,6 @@ func (c *Client) canonical(name string) (string, error) {
 
 // entry is the key of an object in the list: its name has characters that a key may not have.
 func entry(name string) string { return resource.Sum([]byte(name))[:32] }
-
-// record merges entries into the list; one that is nil goes.
-func (c *Client) record(ctx context.Context, entries map[string]any) error {
-	if len(entries) == 0 {
-		return nil
-	}
-	return c.note(ctx, map[string]any{"data": entries})
-}
-
-// note merges a patch into the list's ConfigMap, which is made where it is missing.
-func (c *Client) note(ctx context.Context, fields map[string]any) error {
-	patch, err := json.Marshal(fields)
-	if err != nil {
-		return err
-	}
-	_, err = c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Patch(ctx, recordName, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: FieldManager})
-	if !apierrors.IsNotFound(err) {
-		return err
-	}
-	list := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "ConfigMap"}}
-	list.SetNamespace(metav1.NamespaceSystem)
-	list.SetName(recordName)
-	if _, err := c.apply(ctx, list, FieldManager, nil); err != nil {
-		return err
-	}
-	return c.note(ctx, fields)
-}
 
 // unsettled begins the annotations of the list that have the names of people's add-ons which were changed and have not worked
 // since.
@@ -186,14 +148,11 @@ func (c *Client) Unsettled(ctx context.Context) ([]string, error) {
 // obsolete returns the facts of objects and releases that we made and that want does not have. A failed query is an
 // error, because the plan would otherwise lack a deletion.
 func (c *Client) obsolete(ctx context.Context, want []resource.Resource) (resource.Facts, error) {
-	var listed, adopted []string
-	switch list, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, recordName, metav1.GetOptions{}); {
-	case err == nil:
-		listed = slices.Collect(maps.Values(list.Data))
-	case !apierrors.IsNotFound(err):
+	listed, err := c.Applied(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("cannot read the list of managed objects from ConfigMap %s: %w", recordName, err)
 	}
-	var wanted []string
+	var wanted, adopted []string
 	for _, w := range want {
 		switch w := w.(type) {
 		case resource.Manifest:
