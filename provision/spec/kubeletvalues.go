@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	kubeletv1 "k8s.io/kubelet/config/v1beta1"
 	"k8s.io/utils/ptr"
+
+	"clusterctl/provision/remedy"
 )
 
 // DefaultShutdownGracePeriod is how long a node of a new cluster delays its shutdown to terminate pods.
@@ -103,4 +105,20 @@ func isPercentage(text string) bool {
 	number, ok := strings.CutSuffix(text, "%")
 	percent, err := strconv.ParseFloat(number, 64)
 	return ok && err == nil && percent >= 0 && percent <= 100
+}
+
+// warnAboutKubeletArgs warns about flags whose kubeletConfig equivalent would be rejected or completed.
+func (v *validator) warnAboutKubeletArgs(path *field.Path, args map[string]string) {
+	warn := func(flag, message string, suggestion remedy.Text) {
+		v.warn(path.Key(flag), message, suggestion)
+		v.c.Warnings[len(v.c.Warnings)-1].Check = "kubelet-args"
+	}
+	if pods, err := strconv.Atoi(args["max-pods"]); err == nil && pods > v.c.PodAddresses() {
+		warn("max-pods", fmt.Sprintf("is %d, but a node's pod CIDR has addresses for only %d pods", pods, v.c.PodAddresses()),
+			"lower max-pods so that every pod can get an address")
+	}
+	if hard := args["eviction-hard"]; hard != "" && (!strings.Contains(hard, "memory.available") || !strings.Contains(hard, "nodefs.available")) {
+		warn("eviction-hard", "should set both memory.available and nodefs.available, because the kubelet disables omitted thresholds",
+			"add the missing thresholds to eviction-hard")
+	}
 }

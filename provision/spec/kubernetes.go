@@ -77,6 +77,7 @@ func (v *validator) checkArguments() {
 	k := v.c.Spec.Kubernetes
 	v.checkAdmissionArgs(at("kubernetes", "apiServerArgs"), k.APIServerArgs)
 	v.checkNodeLabelsArg(at("kubernetes", "kubeletArgs").Key("node-labels"), k.KubeletArgs["node-labels"])
+	v.warnAboutKubeletArgs(at("kubernetes", "kubeletArgs"), k.KubeletArgs)
 	v.checkArgs(at("kubernetes", "apiServerArgs"), APIServer, k.APIServerArgs)
 	v.checkArgs(at("kubernetes", "controllerManagerArgs"), ControllerManager, k.ControllerManagerArgs)
 	v.checkArgs(at("kubernetes", "schedulerArgs"), Scheduler, k.SchedulerArgs)

@@ -27,6 +27,8 @@ type Problem struct {
 	Suggestion remedy.Text `json:"suggestion,omitempty"`
 	// BlocksUp is set for a warning about a value that cannot work as written. It blocks up, but no recovery.
 	BlocksUp bool `json:"-"`
+	// Check is set for a warning that a plan reports under a dedicated check.
+	Check string `json:"-"`
 }
 
 // String is the problem without its place: field: message; suggestion.

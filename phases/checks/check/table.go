@@ -83,7 +83,7 @@ func Checks() []Check {
 			Run: plain(longerValidity)},
 		{Code: "kubelet-args", InPlan: changes,
 			Doc: "The kubelet's max-pods flag fits the node's pod CIDR, and its eviction-hard flag includes the memory and disk thresholds.",
-			Run: onEnv(kubeletArgs)},
+			Run: plain(kubeletArgs)},
 		{Code: "host-settings", Blocks: always, Needs: changes,
 			Doc: "Each host accepts the changes to its files, sysctls, modules, units and containerd drop-ins.",
 			Run: hostSettings},
