@@ -34,38 +34,34 @@ type Rules struct{ Unreachable, Isolated Rule }
 type Row struct {
 	Command        command.Command
 	Worker, Server Rules
+	FailingWorker  Rule // for a worker that fails a host check
 }
 
 // Table lists the commands that apply a runbook to all hosts. Other commands use the row of up.
 func Table() []Row {
 	refuse := Rules{Refuse, Refuse}
 	return []Row{
-		{command.Up, Rules{Skip, Skip}, refuse},
-		{Create, refuse, refuse},
-		{command.RotateCertificates, Rules{Skip, Include}, Rules{Refuse, Include}}, // It waits for no health check.
-		{command.RotateKeys, Rules{Skip, Refuse}, refuse},
-		{command.Revoke, Rules{Omit, Omit}, refuse},
-		{command.RecoverCerts, Rules{Skip, Skip}, refuse},
-		{command.RecoverState, Rules{Omit, Omit}, refuse}, // Workers use none of the CAs that it replaces.
-		{command.Replace, Rules{Skip, Skip}, refuse},
-		{command.Restore, Rules{Skip, Skip}, refuse},
+		{command.Up, Rules{Skip, Skip}, refuse, Refuse},
+		{Create, refuse, refuse, Refuse},
+		{command.RotateCertificates, Rules{Skip, Include}, Rules{Refuse, Include}, Refuse}, // It waits for no health check.
+		{command.RotateKeys, Rules{Skip, Refuse}, refuse, Refuse},
+		{command.Revoke, Rules{Omit, Omit}, refuse, Omit},
+		{command.RecoverCerts, Rules{Skip, Skip}, refuse, Skip},
+		{command.RecoverState, Rules{Omit, Omit}, refuse, Omit}, // Workers use none of the CAs that it replaces.
+		{command.Replace, Rules{Skip, Skip}, refuse, Skip},
+		{command.Restore, Rules{Skip, Skip}, refuse, Skip},
 	}
 }
 
-// SkipsFailingWorkers reports whether a command treats a worker that fails a host check as unreachable.
-func SkipsFailingWorkers(c command.Command) bool {
-	return slices.Contains([]command.Command{command.Revoke, command.RecoverCerts, command.RecoverState, command.Replace, command.Restore}, c)
+// RowFor returns the row that applies to a command.
+func RowFor(c command.Command) Row {
+	table := Table()
+	return table[max(0, slices.IndexFunc(table, func(row Row) bool { return row.Command == c }))]
 }
 
 // RuleFor returns a cell of the table.
 func RuleFor(c command.Command, role inventory.Role, condition cluster.HostCondition) Rule {
-	table := Table()
-	row := table[0]
-	for _, other := range table {
-		if other.Command == c {
-			row = other
-		}
-	}
+	row := RowFor(c)
 	rules := row.Server
 	if role == inventory.Worker {
 		rules = row.Worker

@@ -80,7 +80,7 @@ func (r *Run) excludeIsolated() (err error) {
 // excludeFailing treats a worker of the cluster that fails a host check as unreachable, and plans again. A worker reports
 // its own condition, so it could otherwise block its own revocation.
 func (r *Run) excludeFailing() (err error) {
-	if !scope.SkipsFailingWorkers(r.Intent.Command) {
+	if !scope.RowFor(r.Intent.Command).FailingWorker.Excludes() {
 		return nil
 	}
 	excluded := false
