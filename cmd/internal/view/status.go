@@ -363,9 +363,7 @@ func dash(s string) string {
 
 // rotationAdvice omits the switch to a new cluster CA once that is done.
 func (s Status) rotationAdvice(name string) remedy.Text {
-	switched := func(op pending.Operation) bool {
-		return op.Kind == pending.Rotation && slices.Contains(op.Resume, "--ca") && slices.Contains(op.Resume, "--drop-previous")
-	}
+	switched := func(op pending.Operation) bool { return op.SwitchedCA }
 	if i := slices.IndexFunc(s.Unfinished, switched); name == "ca" && i >= 0 {
 		return s.Unfinished[i].Advice()
 	}

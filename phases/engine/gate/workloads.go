@@ -287,7 +287,7 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 			trouble = fmt.Sprintf("\n%s: its node is not ready", podTitle(p))
 		}
 	}
-	steps := int(max(w.want-w.newest, 0) + w.former + max(w.want-good, 0)) + stranded
+	steps := int(max(w.want-w.newest, 0)+w.former+max(w.want-good, 0)) + stranded
 	switch {
 	case !w.seen:
 		return errors.New("the workload's controller has not processed the change yet")

@@ -45,6 +45,8 @@ type Operation struct {
 	Abandon remedy.Command `json:"abandon,omitempty"` // empty if it can only be finished
 
 	Command command.Command `json:"-"` // of Resume; the zero value stands for up
+	// SwitchedCA is set for a rotation of the cluster CA that only has to drop the previous CA.
+	SwitchedCA bool `json:"-"`
 
 	advice remedy.Text // replaces the usual sentence about the two commands
 }
@@ -186,6 +188,7 @@ func (r Records) keys() (out []Operation) {
 		o := Operation{Kind: Rotation, Command: command.RotateKeys, Since: r.last(command.RotateCertificates).Started, Message: "a rotation is not finished (" + m.Title() + ")",
 			Resume: rotate, Abandon: append(rotate, "--rollback")}
 		if r.Rotations[m] == pki.Switched && (m == pki.ServiceAccountKeys || m == pki.Material(pki.ClusterCA)) {
+			o.SwitchedCA = m == pki.Material(pki.ClusterCA)
 			o.Resume = append(rotate, "--drop-previous")
 		}
 		out = append(out, o)
