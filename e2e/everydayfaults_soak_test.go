@@ -38,6 +38,9 @@ func TestEverydayFaults(t *testing.T) {
 		{name: "UnmountedEtcdDisk", host: plane, first: []string{"/var/lib/etcd/member is not mounted"}, step: "mount the disk at /var/lib/etcd/member",
 			inflict: "systemctl stop etcd && mv /var/lib/etcd/member /var/lib/etcd/disk && mkdir /var/lib/etcd/member && echo '/var/lib/etcd/disk /var/lib/etcd/member none bind,nofail' >>/etc/fstab",
 			undo:    "sed -i /etcd/d /etc/fstab && systemctl stop etcd && rmdir /var/lib/etcd/member && mv /var/lib/etcd/disk /var/lib/etcd/member && systemctl start etcd"},
+		{name: "EtcdDiskWithoutFstab", host: plane, first: []string{"/var/lib/etcd is not mounted"}, step: "delete its line in /var/lib/clusterctl/mounts",
+			inflict: "systemctl stop etcd && mkdir /run/disk && mount --bind /var/lib/etcd /run/disk && umount /var/lib/etcd",
+			undo:    "systemctl stop etcd && mount --bind /run/disk /var/lib/etcd && umount /run/disk && systemctl start etcd"},
 		{name: "Firewall", host: worker, inflict: fmt.Sprintf(table, "tcp dport 6443"), undo: dropTable,
 			first: []string{worker}, says: []string{"tcp dport 6443 drop is present (was absent, healthy hosts: absent)"}, step: "the cause is unknown"},
 		{name: "Route", host: worker, inflict: "ip route add blackhole 10.96.0.0/16", undo: "ip route del blackhole 10.96.0.0/16",
@@ -49,6 +52,12 @@ func TestEverydayFaults(t *testing.T) {
 			step: "raise the MTU of the switch ports, routers and tunnels between the hosts, or lower the MTU of all hosts"},
 		{name: "FullDisk", host: worker, inflict: "mount -t tmpfs -o size=1m tmpfs /var/log && ! cp /dev/zero /var/log/full", undo: "umount --lazy /var/log",
 			first: []string{worker, "/var/log"}, step: "free up space"},
+		{name: "FullPodLogs", host: worker, inflict: "mount -t tmpfs -o size=1m tmpfs /var/log/pods", undo: "umount --lazy /var/log/pods",
+			first: []string{worker, "/var/log/pods"}, step: "free up space"},
+		{name: "ReadOnlyKubeletDir", host: worker, inflict: "mount -o remount,bind,ro /var/lib/kubelet", undo: "mount -o remount,bind,rw /var/lib/kubelet",
+			first: []string{worker, "/var/lib/kubelet is on a file system mounted with the ro option"}, step: "check dmesg"},
+		{name: "BrokenResolverLink", host: worker, inflict: "mv /etc/resolv.conf /etc/resolv.old && ln -s /run/absent /etc/resolv.conf", undo: "mv /etc/resolv.old /etc/resolv.conf",
+			first: []string{worker, "/etc/resolv.conf is missing or is a broken link"}, step: "restore the file"},
 		{name: "TakenPort", host: worker, inflict: "systemctl stop kubelet && systemd-run --unit squatter systemd-socket-activate --accept --listen 10250 true && systemctl start --no-block kubelet",
 			undo: "systemctl stop squatter", first: []string{worker, "kubelet"}, says: []string{"running unit squatter.service is present"}},
 		{name: "HangingCommand", host: worker, inflict: `printf '#!/bin/sh\nexec tail -f /dev/null\n' >/usr/local/bin/df && chmod +x /usr/local/bin/df`, undo: "rm /usr/local/bin/df",
@@ -75,11 +84,11 @@ func TestEverydayFaults(t *testing.T) {
 			everydayFault{first: []string{"webhook"}, step: "webhook"}.await(t, c, true)
 		}},
 		{Name: "StuckPod", Run: func(t *testing.T, c *harness.Cluster) {
-			c.Shell(t, worker, "mount -t tmpfs -o ro tmpfs /var/log/pods")
+			c.Shell(t, worker, "mount -t tmpfs -o ro tmpfs /var/lib/kubelet/pods")
 			defer c.Kubectl(t, "delete", "pod", "stuck", "--now")
-			defer c.Shell(t, worker, "umount /var/log/pods")
+			defer c.Shell(t, worker, "umount /var/lib/kubelet/pods")
 			c.Kubectl(t, "run", "stuck", "--image="+release.NewFormat().ImageName(release.PauseImage), `--overrides={"spec":{"nodeName":"`+worker+`"}}`)
-			everydayFault{first: []string{worker, "new pods cannot start"}, says: []string{"mount /var/log/pods is tmpfs ro"}, step: "remount"}.await(t, c, false)
+			everydayFault{first: []string{worker, "new pods cannot start"}, step: "remount"}.await(t, c, false)
 		}},
 	}
 	for _, f := range faults {

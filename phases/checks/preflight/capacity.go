@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/components"
 	"clusterctl/provision/remedy"
 )
 
@@ -62,18 +63,35 @@ func diskSpeed(m machine) []Finding {
 }
 
 func noexec(m machine) []Finding {
-	return mounted(m, "noexec", "remount the file system without noexec, and remove that option from /etc/fstab", slices.Compact([]string{"/opt", m.installDir(), "/var/lib"})...)
+	const do = "remount the file system without noexec, and remove that option from /etc/fstab"
+	out := mounted(m, "noexec", do, slices.Compact([]string{"/opt", m.installDir(), "/var/lib"})...)
+	if m.node() && m.report.DiskMount[components.CNIBinDir] != m.report.DiskMount["/opt"] {
+		out = append(out, m.onlyIfNew(mounted(m, "noexec", do, components.CNIBinDir))...)
+	}
+	return out
 }
 
 func readOnly(m machine) []Finding {
 	const do = "check dmesg for disk errors, then remount the file system read-write; if the root file system is read-only by design, mount a writable file system at this path"
 	dirs := []string{"/etc", "/opt", "/usr/local/bin", "/var/lib"}
+	out := mounted(m, "ro", do, dirs...)
 	for _, f := range m.fileSystems() {
-		if !slices.Contains(dirs, f.dirs[0]) && !m.ours() { // a failed data disk must not block repairs of other hosts
-			dirs = append(dirs, f.dirs[0])
+		if !slices.Contains(dirs, f.dirs[0]) {
+			out = append(out, m.onlyIfNew(mounted(m, "ro", do, f.dirs[0]))...)
 		}
 	}
-	return mounted(m, "ro", do, dirs...)
+	return out
+}
+
+// onlyIfNew turns errors into warnings on a host of the cluster, because its failed disk must not block repairs of other
+// hosts. doctor still reports them as errors.
+func (m machine) onlyIfNew(found []Finding) []Finding {
+	for i := range found {
+		if m.ours() {
+			found[i].Severity, found[i].Damage = SeverityWarning, true
+		}
+	}
+	return found
 }
 
 // mounted finds directories on file systems that have a mount option.

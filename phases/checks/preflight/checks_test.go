@@ -616,6 +616,10 @@ func TestResolver(t *testing.T) {
 			in.Spec.Spec.Network.UpstreamDNS = []string{"192.0.2.53"}
 			conf(lines("nameserver ::1"))(in)
 		}, nil},
+		{"broken link", func(in *Input) {
+			in.Spec.Spec.Network.UpstreamDNS = []string{"192.0.2.53"}
+			onW1(func(r *observe.Report) { r.ResolvConf, r.NoResolvConf = nil, true })(in)
+		}, w1Error("resolver", "is missing or is a broken link", "restore the file, or start the service that writes it")},
 		{"no server", conf(lines("search example.com")), w1Error("resolver", "no name server")},
 		{"four servers", conf(lines("nameserver 192.0.2.1", "nameserver 192.0.2.2", "nameserver 192.0.2.3", "nameserver 192.0.2.4")),
 			w1Warning("resolver", "4 name servers", "first 3", "list at most three name servers")},

@@ -31,7 +31,7 @@ func (m machine) fileSystems() []fileSystem {
 		dirs = append(dirs, components.EtcdDataDir)
 	}
 	if m.node() {
-		dirs = append(dirs, observe.ImageDir, observe.KubeletDir, observe.LogDir)
+		dirs = append(dirs, observe.ImageDir, observe.KubeletDir, observe.LogDir, observe.PodLogDir)
 	}
 	var out []fileSystem
 	for i, dir := range dirs {

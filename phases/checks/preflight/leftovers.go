@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/network"
+	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -116,6 +117,7 @@ func overlapping(m machine) []Finding {
 			}
 			out = append(out, failure(do, "interface %s is on the network %s, which overlaps spec.network.%s %s",
 				n.Interface, n.Prefix.Masked(), r[0], r[1])...)
+			out[len(out)-1].Layer = finding.Network
 		}
 	}
 	return out

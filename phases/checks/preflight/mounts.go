@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"fmt"
+	"slices"
 
 	"clusterctl/components"
 	"clusterctl/phases/model/observe"
@@ -39,7 +40,7 @@ func mounts(m machine) (out []Finding) {
 		}
 		seen[point] = true
 		runs := m.report.Running[dir.unit] != ""
-		f := Finding{Severity: SeverityWarning, Message: fmt.Sprintf("the file system for %s is not mounted, so %s on it is not visible", point, dir.content)}
+		f := Finding{Severity: SeverityWarning, Damage: true, Message: fmt.Sprintf("the file system for %s is not mounted, so %s on it is not visible", point, dir.content)}
 		mount := remedy.Textf("mount the disk at %s", point)
 		switch {
 		case runs && dir.unit == "etcd":
@@ -54,7 +55,11 @@ func mounts(m machine) (out []Finding) {
 		if f.Unwaivable || !m.ours() {
 			f.Severity = SeverityError
 		}
-		out = append(out, f.With(&remedy.Repair{Action: remedy.Textf("%s; if the disk is dead, remove its entry from /etc/fstab or disable its mount unit instead", mount)}))
+		action := remedy.Textf("%s; if the disk is dead, remove its entry from /etc/fstab or disable its mount unit instead", mount)
+		if slices.Contains(m.report.MissingMounts.Undeclared, point) {
+			action = remedy.Textf("%s; to keep it mounted, add it to /etc/fstab; if the disk is dead or no longer used, delete its line in %s instead", mount, observe.UndeclaredMounts)
+		}
+		out = append(out, f.With(&remedy.Repair{Action: action}))
 	}
 	return out
 }

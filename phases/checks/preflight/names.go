@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -69,6 +70,11 @@ const maxNameservers = 3
 func resolver(m machine) []Finding {
 	file, ok := m.report.Resolver()
 	lines := m.report.ResolvConf[file]
+	if !ok && m.report.NoResolvConf { // The kubelet reads the file even if the spec lists name servers.
+		found := failure("restore the file, or start the service that writes it", "%s is missing or is a broken link, so no pod can start", file)
+		found[0].Layer = finding.Network
+		return found
+	}
 	var out []Finding
 	if !ok && len(m.spec().Network.UpstreamDNS) == 0 {
 		out = unusable(file, observe.Servers(lines))

@@ -221,7 +221,7 @@ func droppingChains(m machine, pods netip.Prefix) []Finding {
 		}
 		found := failure(do, "the firewall chain %s in table %s %s drops forwarded packets, including pod traffic", c.Chain, c.Family, c.Table)
 		if m.ours() && !surelyDrops(c) {
-			found[0].Severity = SeverityWarning
+			found[0].Severity, found[0].Latent = SeverityWarning, true
 		}
 		out = append(out, found...)
 	}

@@ -36,6 +36,18 @@ func TestEachDataFileSystemIsChecked(t *testing.T) {
 		{"an upgrade", running(true, mount("w1", "/opt", 560, unlimited)), w1Error("disk", "560 MiB")},
 		{"no inodes", mount("w1", "/var/log", 9000, observe.Inodes{Total: 65536, Free: 7}),
 			w1Error("disk", "mounted at /var/log has only 7 free inodes", "delete unused files; to list the directories with the most files: du --inodes -x /var/log")},
+		{"pod logs", running(false, mount("w1", observe.PodLogDir, 0, unlimited)), w1Warning("disk", "mounted at /var/log/pods has only 0 MiB free")},
+		{"read-only data", running(false, func(in *Input) {
+			mount("w1", observe.KubeletDir, 9000, unlimited)(in)
+			onW1(func(r *observe.Report) { r.Mounts[observe.KubeletDir] = "ro" })(in)
+		}), w1Warning("read-only", "/var/lib/kubelet is on a file system mounted with the ro option")},
+		{"CNI plugins cannot run", running(false, func(in *Input) {
+			mount("w1", components.CNIBinDir, 9000, unlimited)(in)
+			onW1(func(r *observe.Report) { r.Mounts[components.CNIBinDir] = "rw,noexec" })(in)
+		}), w1Warning("noexec", components.CNIBinDir)},
+		{"a disk that was mounted by hand", running(false, onW1(func(r *observe.Report) {
+			r.MissingMounts = observe.MissingMounts{Points: []string{observe.ImageDir}, Undeclared: []string{observe.ImageDir}}
+		})), w1Warning("mounts", "to keep it mounted, add it to /etc/fstab; if the disk is dead or no longer used, delete its line in /var/lib/clusterctl/mounts instead")},
 		{"inodes below the eviction threshold", mount("w1", "/var/lib/kubelet", 9000, observe.Inodes{Total: 100000, Free: 4999}), w1Warning("disk", "less than 5%")},
 	})
 }

@@ -37,6 +37,9 @@ const UnfinishedRun = "unfinished-run"
 // UnknownCause introduces the advice for a problem that nothing explains.
 const UnknownCause remedy.Text = "the cause is unknown"
 
+// reviewChanges follows the inspections of a problem that nothing explains.
+const reviewChanges remedy.Text = "check whether one of the listed changes explains the failure"
+
 // confirmLoss precedes a step that discards data, if no other step does.
 const confirmLoss remedy.Text = "confirm that the data is lost or damaged, and not on a disk that is only detached or unmounted"
 
@@ -73,7 +76,7 @@ func Steps(in Input, d Diagnosis) []Step {
 	if restore, interrupted := pending.Find(in.Unfinished, pending.InterruptedRestore); interrupted {
 		return render([]step{{Repair: *restore.Repair("finish the interrupted restore")}})
 	}
-	var steps, inspections, afterOutage []step
+	var steps, inspections, differences, afterOutage []step
 	repairsFailure := in.Outage != nil
 	for n, c := range d.Causes {
 		first := d.Findings[c.Findings[0]]
@@ -84,6 +87,9 @@ func Steps(in Input, d Diagnosis) []Step {
 			listed := len(steps)
 			runs := f.Repair != nil && len(f.Repair.Command) > 0
 			switch {
+			case f.Check == finding.Changes:
+				manual.Action = reviewChanges
+				differences = merge(differences, manual)
 			case f.Remedy == "", !f.Blocks() && f.Code != UnfinishedRun:
 			case in.Outage != nil && runs && f.Repair.Kind == remedy.RecoverState && f.Host != "":
 				// This host may have the newest data, which a restore can use only with a matching state.
@@ -112,7 +118,7 @@ func Steps(in Input, d Diagnosis) []Step {
 		steps = slices.Concat(steps, in.Outage.steps(in.Spec), afterOutage)
 	}
 	if len(steps) == 0 || !repairsFailure {
-		steps = slices.Concat(inspections, steps)
+		steps = slices.Concat(inspections, differences[:min(len(differences), len(inspections))], steps)
 	}
 	if len(steps) > 0 && steps[0].DiscardsData() {
 		steps = slices.Insert(steps, 0, step{Repair: remedy.Repair{Action: confirmLoss}, hosts: steps[0].hosts})

@@ -30,6 +30,7 @@ func TestNextStepsAreOrderedAndMerged(t *testing.T) {
 		r.TryFirst = "check"
 		return problem(host, finding.Reachable, r)
 	}
+	firewall := finding.Finding{Host: "a", Check: "firewall", Severity: finding.SeverityWarning, Remedy: "accept the packets", Scope: finding.Scope{Latent: true}}
 	newest := remedy.Command{"restore"}
 	const restore = "if etcd still has no quorum, restore the newest data|restore|discards"
 	for name, c := range map[string]struct {
@@ -62,6 +63,11 @@ func TestNextStepsAreOrderedAndMerged(t *testing.T) {
 			[]remedy.Text{"confirm that the data is lost or damaged, and not on a disk that is only detached or unmounted|", "replace|clusterctl replace s b|discards"}},
 		"unrelated drift": {Input{SpecApplied: true, Findings: []finding.Finding{drift, symptom("a", finding.Scope{Layer: finding.Node}).With(nil, "read the log")}},
 			[]remedy.Text{"the cause is unknown; read the log|", "apply|clusterctl up s"}},
+		"a dropping firewall explains unreachable pods": {Input{Findings: []finding.Finding{firewall, symptom("b", finding.Scope{Layer: finding.Addons, Peer: "a"}).With(nil, "read the log")}},
+			[]remedy.Text{"accept the packets|"}},
+		"it does not explain a crash": {Input{Findings: []finding.Finding{firewall, symptom("a", finding.Scope{Layer: finding.Node}).With(nil, "read the log"),
+			{Host: "a", Check: finding.Changes, Severity: finding.SeverityWarning}}},
+			[]remedy.Text{"the cause is unknown; read the log|", "check whether one of the listed changes explains the failure|"}},
 		"stopped majority": {Input{Findings: []finding.Finding{replace}, Outage: &Outage{Startable: true}}, []remedy.Text{"start the stopped etcd members|clusterctl up s"}},
 		"lost majority": {Input{Findings: []finding.Finding{drift, problem("b", "reachable", nil, "check")}, Outage: &Outage{Down: []string{"b"}, Restore: newest}},
 			[]remedy.Text{"start these hosts, which may end the outage; if they are permanently lost, remove them from the spec or delete their machines||edits", restore}},

@@ -26,7 +26,7 @@ var dependsOn = map[finding.Layer][]finding.Layer{
 var scopes = map[string]finding.Scope{
 	finding.Reachable: {Layer: finding.Access}, finding.Privilege: {Layer: finding.Access}, "forwarding": {Layer: finding.Access},
 	"identity": {Layer: finding.Host}, "foreign": {Layer: finding.Host}, "address": {Layer: finding.Host}, "clock": {Layer: finding.Host},
-	"disk": {Layer: finding.Disk}, "mounts": {Layer: finding.Disk}, "read-only": {Layer: finding.Disk},
+	"disk": {Layer: finding.Disk}, "mounts": {Layer: finding.Disk}, "read-only": {Layer: finding.Disk}, "noexec": {Layer: finding.Disk},
 	"firewall": {Layer: finding.Network}, "ports": {Layer: finding.Network}, "default-route": {Layer: finding.Network},
 	"topology": {Layer: finding.Etcd}, "etcd-quorum": {Layer: finding.Etcd}, "etcd-data": {Layer: finding.Etcd}, "etcd-space": {Layer: finding.Etcd},
 	"default-rbac": {Layer: finding.API}, "api": finding.SymptomOf(finding.API),
@@ -56,6 +56,9 @@ func Diagnose(in Input) Diagnosis {
 		if s := cmp.Or(scopes[f.Code], scopes[f.Check]); f.Layer == finding.NoLayer {
 			f.Layer, f.Symptom = s.Layer, s.Symptom
 		}
+		if f.Latent && slices.ContainsFunc(in.Findings, func(other finding.Finding) bool { return breaksPodTraffic(other, f.Host) }) {
+			f.Severity = finding.SeverityError
+		}
 		if all[i] = (placed{Finding: f, subject: f.Host}); f.Blocks() {
 			mentions[f.Host]++
 			mentions[f.Peer]++
@@ -78,6 +81,11 @@ func Diagnose(in Input) Diagnosis {
 		}
 	}
 	return in.arrange(all)
+}
+
+// breaksPodTraffic reports whether a finding is a failed connection to a pod on a host.
+func breaksPodTraffic(f finding.Finding, host string) bool {
+	return f.Blocks() && f.Symptom && f.Layer == finding.Addons && f.Peer == host
 }
 
 // Suspects returns the hosts on which to look for the origin of the symptoms. It can repeat names, and have empty ones.

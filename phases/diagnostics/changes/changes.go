@@ -99,6 +99,9 @@ func compareItem(item observe.Item, h observe.History, peers []observe.Profile) 
 	now, then, recorded := h.Now[item], h.Then[item], !h.Recorded.IsZero()
 	agree := len(peers) > 0 && !slices.Contains(individual, item.Section) && !slices.ContainsFunc(peers, func(p observe.Profile) bool { return p[item] != peers[0][item] })
 	changed, alone := recorded && now != then, agree && now != peers[0][item]
+	if changed && item.Section == "sysctl" && strings.Contains(item.Key, ".conf.") && (now == "" || then == "") {
+		return d, false // The link itself is listed.
+	}
 	d.Item = item
 	var notes []string
 	switch {

@@ -15,7 +15,12 @@ const segmentHeaders = 52
 // LosesLargePackets reports whether a TLS server responds to small packets from a host, but not to one that fills the MTU.
 // Unlike a handshake over the pod network, the test needs nothing that such a loss breaks.
 func LosesLargePackets(ctx context.Context, h host.Host, server netip.AddrPort, mtu int) bool {
-	return responds(ctx, h, server, 0) && !responds(ctx, h, server, mtu-segmentHeaders) && responds(ctx, h, server, 0)
+	for range 2 { // One lost response may be a busy server.
+		if responds(ctx, h, server, mtu-segmentHeaders) || !responds(ctx, h, server, 0) {
+			return false
+		}
+	}
+	return true
 }
 
 // responds sends a plain request, padded to a size. A TLS server rejects it with one small packet.

@@ -33,20 +33,21 @@ func (s *Status) compareMTUs(c *cluster.Model, note func(finding.Finding)) {
 	}
 }
 
-// probePathMTUs sends a large packet from each node with network faults to the kubelet of another node.
-func (s *Status) probePathMTUs(ctx context.Context, e *engine.Env, faults map[string][]error, parallel int, note func(finding.Finding)) {
-	const mostHosts = 10
-	nodes := e.Cluster.Nodes()
-	suspects := slices.DeleteFunc(slices.Clone(nodes), func(h inventory.Host) bool { return len(faults[h.Name]) == 0 })
-	_ = fanout.Each(ctx, parallel, suspects[:min(len(suspects), mostHosts)], func(_ int, h inventory.Host) error { // The faults are already reported.
+// probePathMTUs sends a large packet from each node to the kubelet of the next one.
+func (s *Status) probePathMTUs(ctx context.Context, e *engine.Env, parallel int, note func(finding.Finding)) {
+	nodes, mtus := e.Cluster.InScope(e.Cluster.Nodes()), map[string]int{}
+	for _, h := range nodes {
+		mtus[h.Name] = s.mtuOf(h)
+	}
+	_ = fanout.Each(ctx, parallel, nodes, func(i int, h inventory.Host) error { // Other checks report a node that does not respond.
 		handle, err := e.Hosts.Get(h.Name)
-		mtu := s.mtuOf(h)
-		i := slices.IndexFunc(nodes, func(peer inventory.Host) bool { return peer.Name != h.Name && s.mtuOf(peer) >= mtu })
-		if err != nil || mtu == 0 || i < 0 || !dataplane.LosesLargePackets(ctx, handle, netip.AddrPortFrom(nodes[i].Address, components.KubeletPort), mtu) {
+		peer := nodes[(i+1)%len(nodes)]
+		mtu := min(mtus[h.Name], mtus[peer.Name])
+		if err != nil || mtu == 0 || len(nodes) == 1 || !dataplane.LosesLargePackets(ctx, handle, netip.AddrPortFrom(peer.Address, components.KubeletPort), mtu) {
 			return nil
 		}
-		f := onHost(faultf(h.Name, "packets of %d bytes to %s are lost, but small ones arrive, so the network between them has a lower MTU than the hosts", mtu, nodes[i].Name))
-		f.Code, f.Scope = "path-mtu", finding.Scope{Layer: finding.Network, Peer: nodes[i].Name}
+		f := onHost(faultf(h.Name, "packets of %d bytes to %s are lost, but small ones arrive, so the network between them has a lower MTU than the hosts", mtu, peer.Name))
+		f.Code, f.Scope = "path-mtu", finding.Scope{Layer: finding.Network, Peer: peer.Name, Class: "path-mtu"}
 		note(f.With(&remedy.Repair{Action: "raise the MTU of the switch ports, routers and tunnels between the hosts, or lower the MTU of all hosts"}))
 		return nil
 	})

@@ -401,7 +401,10 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 
 // readNetwork asks from every host for what its pods need; what does not answer there is a problem each.
 func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, note func(finding.Finding)) {
+	var mtus sync.WaitGroup
+	mtus.Go(func() { s.probePathMTUs(ctx, e, parallel, note) })
 	faults, err := gate.AskNetwork(ctx, e, parallel)
+	mtus.Wait()
 	passed, checked := "not checked", false
 	if err == nil {
 		checked, err = gate.ChecksPodTraffic(ctx, e)
@@ -413,7 +416,6 @@ func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, n
 		note(symptomf(finding.API, "", "cannot check the cluster network: %v", err))
 		return
 	}
-	s.probePathMTUs(ctx, e, faults, parallel, note)
 	for i, h := range s.Hosts {
 		found, asked := faults[h.Name]
 		if lost := slices.IndexFunc(found, host.IsTransport); lost >= 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,8 +23,12 @@ import (
 // stuckAfter is how long a pod may lack its sandbox. The first attempts often fail while a node's CNI starts.
 const stuckAfter = 2 * time.Minute
 
-// sandboxFailures are the reasons of the kubelet's events for a pod whose sandbox or cgroup it cannot create.
-var sandboxFailures = []string{"FailedCreatePodSandBox", "FailedCreatePodContainer"}
+// sandboxFailures are the reasons of the kubelet's events for a pod whose sandbox, cgroup or directories it cannot
+// create. Before a pod has a sandbox, "Failed" concerns only the directories.
+var sandboxFailures = []string{"FailedCreatePodSandBox", "FailedCreatePodContainer", "Failed"}
+
+// tokenVolume begins the name of the volume that the API server adds to a pod. Its failure is not the pod's fault.
+const tokenVolume = `volume "kube-api-access-`
 
 // readStuckPods reports the nodes whose kubelet cannot create sandboxes, and whether there is one. The kubelet can fail
 // in steps that a sandbox started directly in containerd does not have.
@@ -52,7 +57,8 @@ func stuckNodes(ctx context.Context, api kubernetes.Interface, now time.Time) (m
 	}
 	failures, nodes := map[types.UID]string{}, map[string]bool{}
 	for _, e := range events.Items {
-		if slices.Contains(sandboxFailures, e.Reason) && e.Source.Host != "" {
+		ofNode := slices.Contains(sandboxFailures, e.Reason) || e.Reason == "FailedMount" && strings.Contains(e.Message, tokenVolume)
+		if ofNode && e.Source.Host != "" {
 			failures[e.InvolvedObject.UID], nodes[e.Source.Host] = remedy.Quote(e.Message), true
 		}
 	}

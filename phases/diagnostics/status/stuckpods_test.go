@@ -41,3 +41,20 @@ func TestStuckPodsCountUnlessTheNodeStartsOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyFailuresOfTheNodeMakeAPodStuck(t *testing.T) {
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "web"}, Spec: corev1.PodSpec{NodeName: "w1"},
+		Status: corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReadyToStartContainers, LastTransitionTime: metav1.NewTime(time.Now().Add(-time.Hour))}}},
+	}
+	for event, want := range map[[2]string]int{
+		{"Failed", "error making pod data directories: read-only file system"}:                                   1,
+		{"FailedMount", `MountVolume.SetUp failed for volume "kube-api-access-x7k2p" : no space left on device`}: 1,
+		{"FailedMount", `MountVolume.SetUp failed for volume "config" : configmap "web" not found`}:              0,
+	} {
+		api := fake.NewClientset(pod, &corev1.Event{InvolvedObject: corev1.ObjectReference{UID: "web"}, Reason: event[0], Message: event[1], Source: corev1.EventSource{Host: "w1"}})
+		if got, err := stuckNodes(t.Context(), api, time.Now()); err != nil || len(got) != want {
+			t.Errorf("%q: got %v and error %v", event, got, err)
+		}
+	}
+}

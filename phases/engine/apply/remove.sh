@@ -184,7 +184,7 @@ rmdir $state/foreign-units 2>/dev/null
 [ ! -d $state/foreign-units ] || { systemctl daemon-reload && restore_unit_states; } ||
   { printf 'left\tthe state of the units that %s lists\n' $state/foreign-units; exit 0; }
 discard $state/foreign-units
-rm -f $state/installed $state/packages.log $state/profile $state/packed-keys* $state/*.new $state/*.prom
+rm -f $state/installed $state/packages.log $state/profile $state/mounts $state/packed-keys* $state/*.new $state/*.prom
 rm -rf $state/metrics
 discard $state/identity.json $state/foreign $state/adopted # in this order: a removal that is cut off before needs both
 rmdir $state 2>/dev/null

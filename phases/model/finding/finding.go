@@ -40,6 +40,7 @@ type Finding struct {
 	Remedy     remedy.Text
 	Repair     *remedy.Repair // the part of the remedy that doctor lists as a step; may be nil
 	Unwaivable bool           // spec.host.ignorePreflight does not apply
+	Damage     bool           // a warning that does not block runs, but is an error in a diagnosis
 	Scope
 }
 

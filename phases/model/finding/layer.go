@@ -29,6 +29,8 @@ type Scope struct {
 	Layer Layer
 	// Symptom is set if the finding says that something does not work, but not why.
 	Symptom bool
+	// Latent is set for a warning that becomes the cause if pods on its host are unreachable.
+	Latent bool
 	// Peer is another host whose failure would cause the finding, or AnyControlPlane.
 	Peer string
 	// Namespace has pods whose failure would cause the finding.

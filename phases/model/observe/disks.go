@@ -15,6 +15,7 @@ const (
 	ImageDir   = "/var/lib/containerd"
 	KubeletDir = "/var/lib/kubelet"
 	LogDir     = "/var/log"
+	PodLogDir  = "/var/log/pods"
 )
 
 // Inodes counts the inodes of a file system. Total is zero if it has no fixed number.
@@ -47,7 +48,7 @@ func (r raw) disks(rep *Report) {
 			all[dir], free[dir], mounts[dir] = number(f[1]), number(f[3]), f[5]
 		}
 	}
-	for _, dir := range []string{"/", "/var/lib", "/opt", "/etc", "/usr/local/bin", components.EtcdDataDir, ImageDir, KubeletDir, LogDir, components.InstallDir} {
+	for _, dir := range []string{"/", "/var/lib", "/opt", "/etc", "/usr/local/bin", components.EtcdDataDir, ImageDir, KubeletDir, LogDir, PodLogDir, components.CNIBinDir, components.InstallDir} {
 		near := dir
 		for mounts[near] == "" && near != "/" {
 			near = path.Dir(near)

@@ -10,15 +10,20 @@ import (
 // VolumeDir holds the volumes of the local-path provisioner.
 const VolumeDir = linux.LocalVolumeDir
 
-// MissingMounts describes the file systems that /etc/fstab or an enabled mount unit declares, and that are not mounted.
+// UndeclaredMounts lists the mounts that held a host's data at the last healthy run, and that nothing else declares.
+const UndeclaredMounts = "/var/lib/clusterctl/mounts"
+
+// MissingMounts describes the file systems that /etc/fstab, an enabled mount unit or UndeclaredMounts names, and that
+// are not mounted.
 type MissingMounts struct {
-	Points   []string          // without symbolic links
-	Resolved map[string]string // the data directories without symbolic links; nil if Points is empty
+	Undeclared []string          // the points from UndeclaredMounts
+	Points     []string          // without symbolic links
+	Resolved   map[string]string // the data directories without symbolic links; nil if Points is empty
 }
 
 func (r raw) missingMounts() (out MissingMounts) {
 	if out.Points = r.sections["unmounted"]; len(out.Points) > 0 {
-		out.Resolved = map[string]string{}
+		out.Resolved, out.Undeclared = map[string]string{}, r.sections["undeclared"]
 	}
 	for _, line := range r.sections["resolved"] {
 		if dir, resolved, ok := strings.Cut(line, "\t"); ok && out.Resolved != nil {

@@ -1,5 +1,8 @@
 # shellcheck shell=sh
 
+data_dirs='/var/lib/etcd/member /var/lib/containerd /var/lib/kubelet /opt/local-path-provisioner'
+undeclared=/var/lib/clusterctl/mounts
+
 # unmounted prints the mount points that the files in its arguments declare, and at which nothing is mounted.
 # It touches no path that the kernel lists as mounted, because a dead network file system would block the probe.
 unmounted() {
@@ -18,14 +21,25 @@ unmounted() {
     done
 }
 
+# undeclared_mounts prints, as lines of an fstab, the mounts that hold the directories in its arguments although neither
+# /etc/fstab nor an enabled mount unit names them. An example is a disk that was mounted by hand.
+undeclared_mounts() {
+  for data do findmnt --noheadings --raw --output TARGET --target "$data"; done | sort -u | grep -vx -e / -e '.*\\.*' | while read -r point; do
+    cat /etc/fstab /etc/systemd/system/*.wants/*.mount /etc/systemd/system/*.requires/*.mount 2>/dev/null |
+      awk -v point="$point" '$1 == "Where=" point || $1 !~ /^#/ && ($2 == point || $2 == point "/") { found = 1 } END { if (!found) print "none", point }'
+  done
+}
+
 # missing_mounts prints the mount points that lack their file system, and then where the cluster's data directories lead.
 missing_mounts() {
-  points=$(unmounted /etc/fstab /etc/systemd/system/*.wants/*.mount /etc/systemd/system/*.requires/*.mount)
+  points=$(unmounted /etc/fstab /etc/systemd/system/*.wants/*.mount /etc/systemd/system/*.requires/*.mount $undeclared)
   [ "$points" ] || return 0
   section unmounted
   printf '%s\n' "$points"
+  section undeclared
+  unmounted $undeclared
   section resolved
-  for data in /var/lib/etcd/member /var/lib/containerd /var/lib/kubelet /opt/local-path-provisioner; do
+  for data in $data_dirs; do
     printf '%s\t%s\n' "$data" "$(readlink -m "$data")"
   done
 }

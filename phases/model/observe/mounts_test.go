@@ -55,3 +55,19 @@ func TestMissingMountHidesTheDirectoriesOnIt(t *testing.T) {
 		t.Errorf("behind a link: hidden by %q", got)
 	}
 }
+
+func TestScriptRecordsOnlyUndeclaredMounts(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("hosts are Linux")
+	}
+	fstab := filepath.Join(t.TempDir(), "fstab")
+	for text, want := range map[string]string{"# proc /proc proc\n": "none /proc\n", "proc /proc/ proc\n": "", "Where=/proc\n": ""} {
+		if err := os.WriteFile(fstab, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		script := strings.NewReplacer("/etc/fstab", fstab, "/etc/systemd", "/nonexistent").Replace(mountsScript)
+		if got, err := exec.Command("sh", "-c", script+"undeclared_mounts / /proc/1 /proc/2").Output(); err != nil || string(got) != want {
+			t.Errorf("with %q: got %q and error %v, want %q", text, got, err, want)
+		}
+	}
+}

@@ -222,12 +222,13 @@ machine() {
   section flannel; flannel_state
   section advertised; advertised
   set --
-  for d in / /var/lib /opt /etc /usr/local/bin /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log /opt/clusterctl; do [ -d $d ] && set -- "$@" $d; done
+  for d in / /var/lib /opt /etc /usr/local/bin /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log /var/log/pods /opt/cni/bin /opt/clusterctl; do [ -d $d ] && set -- "$@" $d; done
   section dirs; printf '%s\n' "$@"
   section registry; grep -ls '^# Written by clusterctl' /etc/containerd/certs.d/*/hosts.toml | while IFS= read -r f; do f=${f%/*}; printf '%s\n' "${f##*/}"; done
   section disk; df -Pk "$@" 2>/dev/null
   section inodes; df -Pi "$@" 2>/dev/null
   missing_mounts
+  [ -e /etc/resolv.conf ] || { section resolver; echo missing; }
   [ ! -d /usr/lib/firewalld/policies ] || { section firewalld; echo policies; }
   if [ -d /usr/lib/firewalld/policies ] && systemctl is-active --quiet firewalld; then
     section firewalld-zones; firewall-cmd --get-default-zone 2>/dev/null && firewall-cmd --list-all-zones 2>/dev/null

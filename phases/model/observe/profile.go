@@ -47,7 +47,7 @@ func ReadHistory(ctx context.Context, h host.Host) (History, error) {
 func runProfile(ctx context.Context, h host.Host, action string) (string, error) {
 	ctx, cancel := timescale.WithTimeout(ctx, profileTimeout)
 	defer cancel()
-	out, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", profileScript, "profile", action}, Root: true})
+	out, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", mountsScript + profileScript, "profile", action}, Root: true})
 	return string(out.Stdout), err
 }
 

@@ -74,7 +74,9 @@ profile() {
 
 if [ "$1" = record ]; then
   umask 077
-  profile >$record.new && mv $record.new $record
+  # shellcheck disable=SC2086,SC2154 # mounts.sh sets these variables.
+  undeclared_mounts $data_dirs >$undeclared.new 2>/dev/null && sync $undeclared.new && mv $undeclared.new $undeclared
+  profile >$record.new && sync $record.new && mv $record.new $record
   exit
 fi
 profile | sed 's/^/now\t/'

@@ -2,7 +2,6 @@ package observe
 
 import (
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -13,7 +12,7 @@ func TestProfileScriptRecordsThisMachine(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("hosts are Linux")
 	}
-	script := strings.Replace(profileScript, "/var/lib/clusterctl/profile", filepath.Join(t.TempDir(), "profile"), 1)
+	script := strings.ReplaceAll(mountsScript+profileScript, "/var/lib/clusterctl", t.TempDir())
 	run := func(action string) History {
 		out, err := exec.Command("sh", "-c", script, "profile", action).Output()
 		if err != nil {

@@ -36,47 +36,48 @@ type Report struct {
 	Networkd     bool     `json:",omitempty"` // systemd-networkd is running
 
 	Evidence
-	Host        string
-	UID         string
-	Arch        string // uname -m
-	Kernel      string
-	Hostname    string
-	MachineID   string
-	Init        string
-	Systemd     int // major version; 0: none
-	Container   string
-	SELinux     bool // enforced
-	SysResource bool
-	CgroupV2    bool
-	Controllers []string
-	Filesystems []string
-	NFT         string // nft's version, empty when there is none
-	Programs    []string
-	LinkedTools []string // commands that are links to the bundle's netfilter tools; NFT and Programs exclude them
-	MemoryKiB   int64
-	CPUs        int
-	DiskKiB     map[string]int64  // size of the file system, by directory
-	DiskFreeKiB map[string]int64  // by directory
-	Mounts      map[string]string // mount options by directory
-	Listening   []netip.AddrPort  // TCP
-	Addresses   string
-	DHCP        bool
-	Inotify     int
-	TimeSync    bool
-	Firewall    string        // the one that is on, firewalld or ufw; empty: none
-	Offset      time.Duration // host's clock minus ours, at the middle of the probe
-	RoundTrip   time.Duration
-	ResolvConf  map[string][]string // lines by file
-	OS          map[string]string   // os-release
-	Swap        []string
-	Modules     map[string]string
-	Running     map[string]string // by unit of ours, without suffix: version of the program that runs
-	Emulating   map[string]string // of those, the minor versions that are emulated, such as 1.36
-	Forwarding  []Forwarding      // what keeps sshd from opening connections for us; empty: nothing
-	Pinning     string            // how the running kubelet pins pods, as kubernetes.Pinning says it
-	Enforces    bool              // the NetworkPolicy unit enforces policies, or would if it were running
-	Foreign     []string          // paths that another tool's cluster left
-	KeptEtcd    []string          // directories with the etcd data and backups of a removed member
+	Host         string
+	UID          string
+	Arch         string // uname -m
+	Kernel       string
+	Hostname     string
+	MachineID    string
+	Init         string
+	Systemd      int // major version; 0: none
+	Container    string
+	SELinux      bool // enforced
+	SysResource  bool
+	CgroupV2     bool
+	Controllers  []string
+	Filesystems  []string
+	NFT          string // nft's version, empty when there is none
+	Programs     []string
+	LinkedTools  []string // commands that are links to the bundle's netfilter tools; NFT and Programs exclude them
+	MemoryKiB    int64
+	CPUs         int
+	DiskKiB      map[string]int64  // size of the file system, by directory
+	DiskFreeKiB  map[string]int64  // by directory
+	Mounts       map[string]string // mount options by directory
+	Listening    []netip.AddrPort  // TCP
+	Addresses    string
+	DHCP         bool
+	Inotify      int
+	TimeSync     bool
+	Firewall     string        // the one that is on, firewalld or ufw; empty: none
+	Offset       time.Duration // host's clock minus ours, at the middle of the probe
+	RoundTrip    time.Duration
+	ResolvConf   map[string][]string // lines by file
+	NoResolvConf bool                // /etc/resolv.conf does not exist, or is a broken link
+	OS           map[string]string   // os-release
+	Swap         []string
+	Modules      map[string]string
+	Running      map[string]string // by unit of ours, without suffix: version of the program that runs
+	Emulating    map[string]string // of those, the minor versions that are emulated, such as 1.36
+	Forwarding   []Forwarding      // what keeps sshd from opening connections for us; empty: nothing
+	Pinning      string            // how the running kubelet pins pods, as kubernetes.Pinning says it
+	Enforces     bool              // the NetworkPolicy unit enforces policies, or would if it were running
+	Foreign      []string          // paths that another tool's cluster left
+	KeptEtcd     []string          // directories with the etcd data and backups of a removed member
 
 	OSType         string // the kernel's name, "Linux"
 	Clock          time.Time
@@ -156,6 +157,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 	if words := strings.Fields(r.section("nft")); len(words) > 1 {
 		rep.NFT = strings.TrimPrefix(words[1], "v")
 	}
+	rep.NoResolvConf = r.section("resolver") == "missing"
 	for _, f := range []string{mainResolvConf, resolvedResolvConf} {
 		if lines, ok := r.files[f]; ok {
 			rep.ResolvConf[f] = lines

@@ -90,9 +90,9 @@ func checkFindings(ctx context.Context, r *run.Run, seen status.Status) []findin
 	checks := slices.Concat(r.Findings, r.Refusals)
 	for i, f := range checks { // These only warn in a plan.
 		h, _ := c.Inventory.Get(f.Host)
-		unmounted := f.Check == preflight.MountsCheck && !slices.Contains(ignored, f.Check)
+		damaged := f.Damage && !slices.Contains(ignored, f.Check)
 		full := f.Check == "disk" && (preflight.DiskIsFull(r.Observed.Reports[f.Host]) || c.Etcd.Condition.Unavailable() && c.Inventory.RunsEtcd(h))
-		if unmounted || full || r.LeftOut(f.Host) {
+		if damaged || full || r.LeftOut(f.Host) {
 			checks[i].Severity = finding.SeverityError
 		}
 	}
