@@ -57,7 +57,7 @@ func measureFullCluster(ctx context.Context, b *bench) (out []row, err error) {
 		var failures []error
 		failures = append(failures, b.onFullCluster(ctx, pods, func(c fullCluster) error {
 			for _, command := range fullCommands() {
-				if !strings.Contains(command.String(), b.commands) {
+				if !b.commands.MatchString(command.String()) {
 					continue
 				}
 				spent, err := c.costOf(ctx, command)

@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -83,16 +84,16 @@ var measurements = []measurement{
 type bench struct {
 	program  string // the program under test
 	cache    string
-	work     string        // specs and states
-	verbose  bool          // show what the program says
-	seed     uint64        // of what is left to chance
-	cuts     int           // of the operator's link
-	fault    string        // see the flag
-	maxRSS   int64         // bytes, of all runs of the program
-	maxRun   string        // the run that took so much
-	cpu      time.Duration // of the last run of the program, on all processors
-	peak     memory        // of that run
-	commands string        // see the flag
+	work     string         // specs and states
+	verbose  bool           // show what the program says
+	seed     uint64         // of what is left to chance
+	cuts     int            // of the operator's link
+	fault    string         // see the flag
+	maxRSS   int64          // bytes, of all runs of the program
+	maxRun   string         // the run that took so much
+	cpu      time.Duration  // of the last run of the program, on all processors
+	peak     memory         // of that run
+	commands *regexp.Regexp // see the flag
 
 	baseline, batches, latest, serial *baseline // see the flags
 	runs                              int       // repetitions for a median
@@ -120,7 +121,8 @@ func run(ctx context.Context) error {
 	batches := flags.String("rollout-baseline", "", "`path` of the "+batchesCommit+" binary that rollout compares with, or none (default: built from the Git history)")
 	latest := flags.String("host-tests-baseline", "", "`path` of the "+latestCommit+" binary that host-tests and cpu compare with, or none (default: built from the Git history)")
 	serial := flags.String("secrets-baseline", "", "`path` of the "+serialCommit+" binary that secrets compares with, or none (default: built from the Git history)")
-	commands := flags.String("commands", "", "run only the commands of the full benchmark whose name contains this `text`")
+	commands := new(regexp.Regexp)
+	flags.TextVar(commands, "commands", regexp.MustCompile(""), "run only the commands of the full benchmark whose name matches this `pattern`")
 	fault := flags.String("fault", "", "apply only the partial failures whose name contains this `text`")
 	runs := flags.Int("runs", 3, "`number` of repetitions for each median")
 	if err := flags.Parse(os.Args[1:]); err != nil {
@@ -141,7 +143,7 @@ func run(ctx context.Context) error {
 	}
 	b.verbose, b.seed, b.cuts, b.fault = *verbose, *seed, *cuts, *fault
 	b.baseline, b.batches, b.runs = &baseline{baselineCommit, *previous}, &baseline{batchesCommit, *batches}, *runs
-	b.latest, b.serial, b.commands = &baseline{latestCommit, *latest}, &baseline{serialCommit, *serial}, *commands
+	b.latest, b.serial, b.commands = &baseline{latestCommit, *latest}, &baseline{serialCommit, *serial}, commands
 	defer os.RemoveAll(b.work)
 	if os.Geteuid() == 0 { // Only root can create hosts.
 		reconnect, err := offline.Start()
