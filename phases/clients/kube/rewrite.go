@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	parallelRewrites = 8
+	parallelRewrites = 16
 	maxNamedSecrets  = 10 // in an error
 )
 
