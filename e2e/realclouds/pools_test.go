@@ -69,9 +69,11 @@ func changePool(t *testing.T, s *simulator, i infrastructure, zone, otherZone st
 	}
 	changes, err := i.Preview(t.Context(), i.load(t))
 	must(t, err)
-	got := fmt.Sprint(slices.DeleteFunc(changes, func(c provision.Change) bool { return c.Verb == provision.Keep }))
-	if want := "[{replace host dev-gpu-2 dataDisks, deletes data disk models (100 GiB at /mnt/models), deletes data disk cache (30 GiB at /mnt/cache)}]"; got != want {
-		t.Errorf("plan %s, want %s", got, want)
+	got := slices.DeleteFunc(changes, func(c provision.Change) bool { return c.Verb == provision.Keep })
+	want := provision.Change{Verb: provision.Replace, Kind: "host", Name: "dev-gpu-2",
+		Detail: "dataDisks, deletes data disk models (100 GiB at /mnt/models), deletes data disk cache (30 GiB at /mnt/cache)"}
+	if !slices.Equal(got, []provision.Change{want}) {
+		t.Errorf("plan %+v, want %+v", got, want)
 	}
 }
 
