@@ -258,6 +258,19 @@ func TestPreflightOfANewCluster(t *testing.T) {
 	}
 }
 
+func TestPlanWithReadOnlyCredentialsOnlyWarns(t *testing.T) {
+	for cloud, c := range map[string]struct{ permission, quota string }{"aws": {"RunInstances", "L-1216C47A"}, "gcp": {"compute.instances.create", "N2_CPUS"}} {
+		account := &fakeAccount{denied: []string{c.permission}}
+		p, k := account.provider(t, cloud, "")
+		p.opts.PlanOnly = true
+		wantError(t, p.checkPlan(t.Context(), k, nil), "")
+		wantLines(t, p.Notes(), []string{c.permission + `, which "up" requires`})
+
+		account.limits = map[string]int{c.quota: 4}
+		wantLines(t, problemsOf(t, p.checkPlan(t.Context(), k, nil)), []string{"the quota " + c.quota})
+	}
+}
+
 func TestPreflightWarnsIfTheCloudIsUnreachable(t *testing.T) {
 	for _, cloud := range []string{"aws", "gcp"} {
 		p, k := new(fakeAccount).provider(t, cloud, "")

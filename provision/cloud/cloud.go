@@ -52,6 +52,8 @@ type Options struct {
 	ConfiguredProxy func(inventory.Host) (*inventory.Proxy, error)
 	// EtcdStarted returns false only if the state shows that etcd has never run. If it is nil, all machines count as used.
 	EtcdStarted func() bool
+	// PlanOnly is for a command that creates nothing. It may have read-only credentials, so missing permissions only warn.
+	PlanOnly bool
 }
 
 // Provider makes hosts in a cloud.

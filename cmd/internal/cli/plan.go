@@ -25,6 +25,7 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 			"  clusterctl plan clusters/ -o markdown >comment.md",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			o.planOnly = true
 			var saved *savedPlans
 			if cmd.Flags().Changed("out") {
 				saved = new(savedPlans)

@@ -52,6 +52,7 @@ type clusterOptions struct {
 	deadline   deadlineFlag
 	allow      allowFlag
 	dryRun     bool
+	planOnly   bool // see cloud.Options
 	outcome    outcome
 	invocation string         // the command as the journal records it
 	resume     remedy.Command // see resumeCommand
@@ -245,7 +246,8 @@ func (s *session) chooseProvider() error {
 	}
 	if s.Spec.Spec.Provider.Cloud() != nil {
 		p := cloud.New(cloud.Options{StateDir: s.State.Path(), CacheDir: cache, SSH: s.ssh().Scaled(s.Spec.Spec.Host.Scaled), Log: s.log,
-			SaveKnownHosts: s.State.SaveKnownHosts, ServiceAccountKeys: s.ServiceAccountKeys, ConfiguredProxy: static.New().ConfiguredProxy, EtcdStarted: s.etcdStarted})
+			SaveKnownHosts: s.State.SaveKnownHosts, ServiceAccountKeys: s.ServiceAccountKeys, ConfiguredProxy: static.New().ConfiguredProxy, EtcdStarted: s.etcdStarted,
+			PlanOnly: s.planOnly})
 		s.Provider, s.Endpoint = p, p.Endpoint
 		return nil
 	}

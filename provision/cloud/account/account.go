@@ -81,7 +81,8 @@ type Report struct {
 	Problems []string // the cloud would reject the plan
 	Warnings []string // a check could not run
 
-	Skip []string // the spec's skipChecks
+	Skip     []string // the spec's skipChecks
+	PlanOnly bool     // missing permissions are warnings
 }
 
 // Problem adds a problem, once.
@@ -93,14 +94,22 @@ func (r *Report) Problem(format string, args ...any) {
 
 // Unchecked adds a warning about a check that failed to run, once.
 func (r *Report) Unchecked(subject string, err error) {
-	if line := fmt.Sprintf("cannot check %s: %v", subject, err); !slices.Contains(r.Warnings, line) {
+	r.warn(fmt.Sprintf("cannot check %s: %v", subject, err))
+}
+
+func (r *Report) warn(line string) {
+	if !slices.Contains(r.Warnings, line) {
 		r.Warnings = append(r.Warnings, line)
 	}
 }
 
 // Denied adds a problem for missing permissions.
 func (r *Report) Denied(permissions ...string) {
-	if len(permissions) > 0 && !slices.Contains(r.Skip, "permissions") {
+	switch {
+	case len(permissions) == 0 || slices.Contains(r.Skip, "permissions"):
+	case r.PlanOnly:
+		r.warn(fmt.Sprintf(`the credentials do not allow %s, which "up" requires`, strings.Join(permissions, ", ")))
+	default:
 		r.Problem("the credentials do not allow %s; %s", strings.Join(permissions, ", "),
 			remedy.Text("grant the documented permissions; if a condition or another resource grants them, set skipChecks: [permissions]"))
 	}

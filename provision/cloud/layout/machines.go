@@ -72,6 +72,8 @@ type Cluster struct {
 	Seen Seen
 	// Replacing names an existing machine that preflight checks treat as one to be created.
 	Replacing string
+	// PlanOnly makes preflight checks report missing permissions as notes.
+	PlanOnly bool
 	// Unfinished names machines that an interrupted run left incomplete. They are deleted before the program runs.
 	Unfinished []string
 	// Placement holds the physical host of each new machine that the cloud would not keep apart from its peers.

@@ -125,8 +125,12 @@ func (p *preflight) skips(check string) bool { return slices.Contains(p.v.SkipCh
 
 // require checks the user's privileges on an object.
 func (p *preflight) require(ctx context.Context, field string, on mo.Reference, privileges ...string) {
-	if missing := p.lacks(ctx, field, on, privileges...); len(missing) > 0 {
-		p.add(field, "the vCenter user lacks the privileges "+strings.Join(missing, ", "))
+	switch missing := strings.Join(p.lacks(ctx, field, on, privileges...), ", "); {
+	case missing == "":
+	case p.c.PlanOnly:
+		p.c.Note(fmt.Sprintf(`the vCenter user lacks the privileges %s on the %s, which "up" requires`, missing, field))
+	default:
+		p.add(field, "the vCenter user lacks the privileges "+missing)
 	}
 }
 

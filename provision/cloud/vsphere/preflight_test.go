@@ -83,6 +83,10 @@ func TestPreflight(t *testing.T) {
 		t.Errorf("wrong password: %v", err)
 	}
 
+	c.PlanOnly, authorization.denied = true, []string{"StorageProfile.View"}
+	expect(`StorageProfile.View on the server, which "up" requires`)
+	c.PlanOnly = false
+
 	template.Config.Tools, store.Summary.FreeSpace = nil, 10*gib
 	template.Config.VAppConfig = &types.VmConfigInfo{OvfEnvironmentTransport: []string{"iso"}}
 	object.VirtualDeviceList(template.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil))[0].(*types.VirtualDisk).CapacityInKB = 60 << 20
