@@ -587,6 +587,11 @@ func TestAnAddOnThatIsToComeFindsItsPortsFree(t *testing.T) {
 	if want := []string{"port 53 is in use, and the DNS cache needs it", "port 80 is in use, and traefik needs it"}; !slices.Equal(got, want) {
 		t.Errorf("found %q, want %q", got, want)
 	}
+	restore := in
+	restore.Restores = true
+	if got := Run(restore); len(got) != 0 {
+		t.Errorf("a restore, which has no facts of add-ons, found %v", got)
+	}
 	addons, err := addon.Of(in.Spec, 3)
 	if err != nil {
 		t.Fatal(err)

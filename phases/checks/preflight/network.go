@@ -80,7 +80,7 @@ func addonPorts(m machine) []port {
 	var out []port
 	comes := func(daemonSet string) bool {
 		seen := m.in.Facts[resource.Key{Kind: resource.KindManifest, Name: "DaemonSet.apps/" + daemonSet}]
-		return m.node() && (!m.ours() || !seen.Exists && !seen.Unknown)
+		return m.node() && (!m.ours() || !seen.Exists && !seen.Unknown && !m.in.Restores) // A restore does not read the add-ons.
 	}
 	if m.spec().Addons.DNS.Cache == "node" && comes("kube-system/coredns-cache") {
 		const cache = "the DNS cache" // beside systemd's resolver, which listens on 127.0.0.53
