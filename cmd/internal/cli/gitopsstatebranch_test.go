@@ -8,6 +8,7 @@ import (
 func TestPipelineMergesOnlyStateFilesFromTheStateBranch(t *testing.T) {
 	for change, refused := range map[string]bool{
 		`echo {} >dev/signature.json; echo key >dev/ssh/known_hosts; printf '%s\n' '*' '!/dev/' '!/dev/pulumi/digests/*' >.gitignore`: false,
+		`mkdir dev/pulumi; touch dev/pulumi/first-run; printf '%s\n' '*' '!/dev/pulumi/' '!/dev/pulumi/first-run' >.gitignore`:        false,
 		"echo key >dev/ssh/id_ed25519":               true,
 		"echo config >dev/admin.kubeconfig":          true,
 		"ln -s ../../dev.yaml dev/journal.jsonl":     true,

@@ -179,7 +179,7 @@ merge() {
 foreign_state() {
   local range=refs/clusterctl/tip...refs/clusterctl/state tab=$'\t'
   local files='secrets\.age|recipients\.txt|journal\.jsonl|(identity|inventory|made|reboot|replacement|signature)\.json'
-  files+='|ssh/(known_hosts|signature\.json)|pulumi/digests/[^/]+'
+  files+='|ssh/(known_hosts|signature\.json)|pulumi/(first-run|digests/[^/]+)'
   git diff --raw --no-renames --diff-filter=d "$range" -- "$state" |
     grep -vE "^:[0-9]+ 100644 [^$tab]*$tab$state/(\.git(ignore|attributes)|[^/]+/($files))\$" || true
   git diff --text --no-renames --output-indicator-new='>' "$range" -- "$state/.gitignore" "$state/.gitattributes" | grep -a '^>' |
@@ -204,7 +204,7 @@ pull() {
   ! has_ref refs/unpushed-state || merge refs/unpushed-state "the state that an earlier job left in refs/unpushed-state on this runner"
 }
 
-# Commits and pushes a state that is kept in Git. Of a state in a bucket, Git has only host keys and plugin digests.
+# Commits and pushes a state that is kept in Git. Of a state in a bucket, Git has only host keys and files in pulumi/.
 # Only the files that clusterctl lists in the state's .gitignore are added. Other files in clusters/ may hold secrets.
 save_state() {
   local attempt rescue=state-${GITHUB_RUN_ID:-${CI_JOB_ID:-$$}}

@@ -29,6 +29,10 @@ var (
 // pluginDigests admits the digests of Pulumi plugins. They are no secret, so Git may have them for any state.
 var pluginDigests = []string{"", "pulumi/", "pulumi/digests/", "pulumi/digests/*"}
 
+// firstRun admits the marker of a cloud's unfinished first run, so that the next CI job can repair that run. It is only
+// for states that travel with the repository: a checkout that had the marker but no state would take used machines for new.
+var firstRun = []string{"pulumi/", "pulumi/first-run"}
+
 // ignore tells Git what to do with the state.
 func (d *Dir) ignore() error {
 	inGit := d.Sealed.on() && d.Shared == nil
@@ -74,9 +78,9 @@ func (d *Dir) ignoreLines(inGit bool) []string {
 	}
 	if inGit {
 		lines = append(lines, "!/"+ignoreName, "!/"+attributesName)
-		admitted = slices.Concat([]string{""}, committed, ofProvider, admitted)
+		admitted = slices.Concat([]string{""}, committed, ofProvider, firstRun, admitted)
 	} else if d.Sealed.on() { // A store does not hold the host keys, so other machines get them from Git.
-		admitted = slices.Concat([]string{""}, ofProvider, admitted)
+		admitted = slices.Concat([]string{""}, ofProvider, firstRun, admitted)
 	}
 	for _, file := range admitted {
 		lines = append(lines, d.admit(file))

@@ -225,3 +225,24 @@ func TestGitTakesThePluginDigestsOfAnyState(t *testing.T) {
 		}
 	}
 }
+
+func TestGitTakesTheFirstRunMarkerOnlyWithAnEncryptedState(t *testing.T) {
+	for name, c := range map[string]struct {
+		store     *memoryStore
+		encrypted bool
+	}{"in Git": {nil, true}, "in a store": {newStore("states"), true}, "unencrypted": {}} {
+		repo := t.TempDir()
+		d := Open(filepath.Join(repo, "dev.yaml"), "dev")
+		if c.encrypted {
+			d = runAs(d, sealedFor(newAgeKey(t)))
+		}
+		d = in(d, c.store)
+		// A run that fails in the provider writes nothing after the marker.
+		check(t, d.make(), os.Mkdir(d.file("pulumi"), 0o700), os.WriteFile(d.file("pulumi/first-run"), nil, 0o600), os.WriteFile(d.file("pulumi/passphrase"), nil, 0o600))
+		cmd := exec.Command("sh", "-ec", "git init --quiet; git ls-files --others --exclude-standard .clusterctl/dev/pulumi")
+		cmd.Dir = repo
+		if out, err := cmd.CombinedOutput(); err != nil || string(out) != map[bool]string{true: ".clusterctl/dev/pulumi/first-run\n"}[c.encrypted] {
+			t.Errorf("%s: Git sees\n%s\nerror %v", name, out, err)
+		}
+	}
+}
