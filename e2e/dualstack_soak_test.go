@@ -61,7 +61,7 @@ func TestDualStack(t *testing.T) {
 	})
 	t.Run("IPv6DriftIsRepaired", func(t *testing.T) {
 		c.Shell(t, "ds-w-1", "ip -6 route flush dev flannel-v6.1 proto boot && ip -6 addr flush dev cni0 scope global")
-		c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 2).Says(t, "the tunnel to ds-cp-1 is missing", "cni0 is down or has lost its address")
+		c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 2).Says(t, "the route or tunnel to ds-cp-1 is missing", "cni0 is down or has lost its address")
 		c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 		podsConnectInEachFamily(t, c)
 	})

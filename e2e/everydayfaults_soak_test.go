@@ -59,7 +59,7 @@ func TestEverydayFaults(t *testing.T) {
 		{name: "BrokenResolverLink", host: worker, inflict: "mv /etc/resolv.conf /etc/resolv.old && ln -s /run/absent /etc/resolv.conf", undo: "mv /etc/resolv.old /etc/resolv.conf",
 			first: []string{worker, "/etc/resolv.conf is missing or is a broken link"}, step: "restore the file"},
 		{name: "TakenPort", host: worker, inflict: "systemctl stop kubelet && systemd-run --unit squatter systemd-socket-activate --accept --listen 10250 true && systemctl start --no-block kubelet",
-			undo: "systemctl stop squatter", first: []string{worker, "kubelet"}, says: []string{"running unit squatter.service is present"}},
+			undo: "systemctl stop squatter", first: []string{worker, "kubelet", "address already in use"}, step: "stop the other process", says: []string{"running unit squatter.service is present"}},
 		{name: "HangingCommand", host: worker, inflict: `printf '#!/bin/sh\nexec tail -f /dev/null\n' >/usr/local/bin/df && chmod +x /usr/local/bin/df`, undo: "rm /usr/local/bin/df",
 			first: []string{worker, "a command hung", `"disk"`}, step: "look for an unresponsive disk"},
 		{name: "OtherMachineID", host: worker, inflict: "printf '%032d\\n' 1 >/run/other && mount --bind /run/other /etc/machine-id", undo: "umount /etc/machine-id",

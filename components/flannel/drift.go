@@ -127,7 +127,7 @@ func (s familyState) peerDrift(name string, l lease, peer *Overlay) string {
 	switch {
 	case s.Partial:
 	case l.published && s.Tunnels[l.subnet] != l.tunnel:
-		return fmt.Sprintf("the tunnel to %s is missing or out of date", name)
+		return fmt.Sprintf("the route or tunnel to %s is missing or out of date", name)
 	case !l.subnet.IsValid() && peer != nil && peer.MAC != "" && s.Tunnels[peer.Subnet].MAC == peer.MAC:
 		// flanneld has not seen the deletion yet. If the Node returns first, flanneld ignores its new pod CIDR, because it
 		// compares only annotations (flannel, pkg/subnet/kube, handleUpdateLeaseEvent).

@@ -36,7 +36,7 @@ attached`
 )
 
 func TestCompare(t *testing.T) {
-	const tunnelTo1, tunnelTo2 = "the tunnel to n1 is missing or out of date", "the tunnel to n2 is missing or out of date"
+	const tunnelTo1, tunnelTo2 = "the route or tunnel to n1 is missing or out of date", "the route or tunnel to n2 is missing or out of date"
 	for name, c := range map[string]struct {
 		kernel []string           // replacements in the state of n1
 		api    func(*corev1.Node) // change to the Node n1

@@ -49,8 +49,8 @@ func TestDualStackDrift(t *testing.T) {
 	for lost, want := range map[string]Drift{
 		"nothing":             {},
 		"[mac6]":              {Daemon: "the VXLAN device is missing"},
-		"via fd00":            {Daemon: "the tunnel to n2 is missing or out of date"},
-		"via 10.244":          {Daemon: "the tunnel to n2 is missing or out of date"},
+		"via fd00":            {Daemon: "the route or tunnel to n2 is missing or out of date"},
+		"via 10.244":          {Daemon: "the route or tunnel to n2 is missing or out of date"},
 		"cni0    inet6 fd00:": {Bridge: "cni0 is down or has lost its address"},
 	} {
 		state := strings.ReplaceAll(fmt.Sprintf(healthy+healthyIPv6, 1, 2), lost, "[none]")

@@ -10,8 +10,8 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// screenLines is the length that a report with errors aims for.
-const screenLines = 30
+// screenLines is the length that a report with errors aims for. The command's error is the thirtieth line.
+const screenLines = 29
 
 // mostChangeLines limits the differences of one host in a report that is too long.
 const mostChangeLines = 10

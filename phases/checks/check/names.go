@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/components/coredns"
 	"clusterctl/phases/diagnostics/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
@@ -36,6 +37,7 @@ func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []find
 		return nil
 	}
 	return []finding.Finding{{Check: "outside-names", Severity: finding.SeverityWarning,
+		Scope:   finding.Scope{Layer: finding.Addons, Symptom: true, Namespace: coredns.Namespace},
 		Message: "cluster DNS cannot resolve external names (tested over TCP): " + err.Error(),
 		Remedy:  remedy.Textf("set spec.network.upstreamDNS to working name servers, then run: clusterctl up %s", c.Path)}}
 }

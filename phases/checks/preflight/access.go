@@ -35,6 +35,10 @@ func reachable(in Input) []Finding {
 			f.Message += "; the host is running, because " + status.Witness + " can connect to it"
 			f.Class += ", running"
 		} else if in.ClusterUID != "" && mayBeLost {
+			if status.NodeReady {
+				f.Message += "; its Node is still Ready, so the host has just failed, has another address, or blocks this machine"
+				f.Class += ", ready"
+			}
 			f = withRepairOfLostHost(f, in.IfLost(h), status.Condition)
 		}
 		out = append(out, in.unlessSkipped(f))

@@ -46,6 +46,8 @@ func TestDropIns(t *testing.T) {
 		{"an environment", merged("/etc/systemd/system/containerd.service.d/proxy.conf", "", "Environment", "HTTPS_PROXY=http://192.0.2.99:3128", "containerd.service"), nil},
 		{"a limit", merged(own, "", "LimitNOFILE", "1000000", "kubelet.service"), nil},
 		{"a memory limit", merged(own, "", "MemoryMax", "200M", "kubelet.service"), w1Warning("drop-ins", own+" limits the resources of kubelet.service: MemoryMax=200M")},
+		{"systemctl set-property", merged("/etc/systemd/system.control/kubelet.service.d/50-TasksMax.conf", "", "TasksMax", "23", "kubelet.service"),
+			w1Warning("drop-ins", "mv /etc/systemd/system.control/kubelet.service.d/50-TasksMax.conf ")},
 		{"no memory limit", merged(own, "", "MemoryMax", "infinity", "kubelet.service"), nil},
 		{"a restriction that is off", merged("/run/systemd/system/service.d/zzz-lxc-service.conf", "", "PrivateNetwork", "no", "kubelet.service"), nil},
 		{"a proxy for all services", merged(all, "", "Environment", `"https_proxy=http://u:secret@192.0.2.99:3128"`, "containerd.service", "kubelet.service"),

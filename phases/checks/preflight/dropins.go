@@ -101,7 +101,9 @@ func (m machine) running(units []string) bool {
 // set aside, one of a package or of all services is hidden by a name of /etc.
 func withoutDropIn(d observe.DropIn) remedy.Text {
 	name := path.Base(d.Path)
-	if own := path.Join(components.UnitDir, d.Units[0]+".d"); path.Dir(d.Path) == own {
+	// These directories take precedence over /etc/systemd/system (systemd.unit(5), "Unit File Load Path").
+	outranks := slices.Contains([]string{"system.control", "transient", "generator.early"}, path.Base(path.Dir(path.Dir(d.Path))))
+	if own := path.Join(components.UnitDir, d.Units[0]+".d"); path.Dir(d.Path) == own || outranks {
 		return remedy.Textf("to disable that file, run on the host: mv %s %s.off && systemctl daemon-reload", d.Path, d.Path)
 	}
 	var hide []string

@@ -32,7 +32,7 @@ var scopes = map[string]finding.Scope{
 	"default-rbac": {Layer: finding.API}, "api": finding.SymptomOf(finding.API),
 	"drift": {Layer: finding.Config}, "keys": {Layer: finding.Config},
 	"registered-apis": finding.SymptomOf(finding.Addons), "webhooks": finding.SymptomOf(finding.Addons), "addons": finding.SymptomOf(finding.Addons),
-	"outside-names": finding.SymptomOf(finding.Addons), "workloads": finding.SymptomOf(finding.Workloads),
+	"workloads": finding.SymptomOf(finding.Workloads),
 }
 
 // Cause is a finding that no other finding explains, together with the equal findings of other hosts.

@@ -54,7 +54,7 @@ kernel() (
 
 units() {
   systemctl list-units --state=failed --plain --no-legend | awk '$1 !~ /\.scope$/ { print "failed unit\t" $1 }'
-  find /etc/systemd/system -maxdepth 2 \( -lname /dev/null -printf 'masked unit\t%f\n' -o -type l -path '*.wants/*' -printf 'enabled unit\t%f\n' \)
+  find /etc/systemd/system -maxdepth 2 \( -lname /dev/null ! -name '*.conf' -printf 'masked unit\t%f\n' -o -type l -path '*.wants/*' -printf 'enabled unit\t%f\n' \)
   for unit in /run/systemd/units/invocation:*.service; do
     unit=${unit#*:}
     case $unit in *@* | etcd-* | systemd-hostnamed.* | systemd-timedated.* | packagekit.* | fwupd.*) continue ;; esac # These start on demand.

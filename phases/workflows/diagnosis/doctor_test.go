@@ -106,6 +106,8 @@ func TestEvidenceChoosesTheStep(t *testing.T) {
 		{crash("input/output error"), "", "check the host's disks for errors; show the details on the host: clusterctl ssh SPEC a --root -- journalctl --dmesg --priority=warning -n 50"},
 		{crash("bind: address already in use"), "", "stop the other process that listens on that port; show the details on the host: clusterctl ssh SPEC a --root -- ss -ltnp"},
 		{crash("too many open files"), "", "raise the limit of open files or of inotify instances; show the details on the host: clusterctl ssh SPEC a --root -- sysctl fs.file-nr fs.inotify"},
+		{crash("fork/exec /bin/x: resource temporarily unavailable"), "", "raise the limit of tasks or process IDs, or end the processes that use them up; show the details on the host: clusterctl ssh SPEC a --root -- systemd-cgtop --batch --iterations=1 --order=tasks"},
+		{crash("no IP addresses available in range set"), "", "if the node has fewer pods than addresses, delete the reservations of the pods that are gone; show the details on the host: clusterctl ssh SPEC a --root -- ls -lR /var/lib/cni/networks"},
 		{crash("cannot allocate memory"), "", "free up memory on the host; show the details on the host: clusterctl ssh SPEC a --root -- ps -eo rss,comm --sort=-rss"},
 	} {
 		desired := cluster.Desired{Spec: o.Spec, Inventory: inventory.Inventory{ExternalEtcd: true, Hosts: []inventory.Host{{Name: "a", Role: inventory.Worker}}}}

@@ -30,6 +30,8 @@ var systemErrors = []struct {
 	{"address already in use", "stop the other process that listens on that port", []string{"ss", "-ltnp"}},
 	{"too many open files", "raise the limit of open files or of inotify instances", []string{"sysctl", "fs.file-nr", "fs.inotify"}},
 	{"cannot allocate memory", "free up memory on the host", []string{"ps", "-eo", "rss,comm", "--sort=-rss"}},
+	{"resource temporarily unavailable", "raise the limit of tasks or process IDs, or end the processes that use them up", []string{"systemd-cgtop", "--batch", "--iterations=1", "--order=tasks"}},
+	{"no ip addresses available in range", "if the node has fewer pods than addresses, delete the reservations of the pods that are gone", []string{"ls", "-lR", "/var/lib/cni/networks"}},
 }
 
 // systemRepair returns the repair for the operating system's error that a finding quotes, or nil.
