@@ -266,14 +266,21 @@ soak-status: toolchain ## Show the last result of each test of the pool, and its
 soak-commit: toolchain ## Commit the results of the pool that have not joined a commit
 	@$(SUITE) -save soak
 
+.PHONY: vm-deps
+vm-deps:
+	@$(call INSTALL,e2fsprogs fdisk mmdebstrap qemu-system-x86 socat)
+
 .PHONY: real-vm
-real-vm: test-deps base-bundle ## Test up, a reboot, a power cut and down on an emulated VM; PROFILE=ubuntu, selinux, kubeadm or arm64 (as root; not part of CI)
-	@$(call INSTALL,e2fsprogs mmdebstrap qemu-system-x86)
+real-vm: test-deps vm-deps $(if $(filter clouds,$(PROFILE)),pulumi,base-bundle) ## Test up, a reboot, a power cut and down on an emulated VM; PROFILE=ubuntu, selinux, kubeadm or arm64; PROFILE=clouds tests first boots (as root; not part of CI)
 ifeq ($(PROFILE),arm64)
 	@$(MAKE) --no-print-directory arm64-compiler
 	@$(call INSTALL,arch-test device-tree-compiler qemu-system-arm qemu-user-static)
 endif
+ifeq ($(PROFILE),clouds)
+	go test -vet=off -tags soak -count=1 -v -parallel 3 -timeout 60m -run '$(value RUN)' ./e2e/realvm
+else
 	@KUBERNETES=$(KUBERNETES) FORMER=$(FORMER) PROFILE=$(PROFILE) go run ./e2e/offline/isolate e2e/realvm/run.sh
+endif
 
 .PHONY: bench
 bench: test-deps base-bundle former-bundle $(if $(ONLY),$(if $(findstring autoscaling,$(ONLY))$(findstring postgres,$(ONLY)),bundle) $(if $(findstring cloud,$(ONLY)),pulumi),bundle pulumi) ## Run the benchmarks; ONLY=NAME,NAME selects some
