@@ -48,7 +48,7 @@ func TestFirstBootOnVSphere(t *testing.T) {
 			c := newCloud(t, "vsphere", vsphere.Version, slices.Concat(vsphere.Types(), vsphere.Functions()), vsphereSettings)
 			v := c.up(t, vsphere.MachineType, func(clone standin.Thing) vm { return template.boot(t, vsphereMachine(clone)) })
 			c.verify(t, map[string]string{
-				"cat /run/cloud-init/cloud-id":                                                                      "vmware",
+				"grep -o DataSourceVMware /run/cloud-init/result.json":                                              "DataSourceVMware",
 				"ip -4 -oneline address show scope global | awk '{ print $2, $4 }'":                                 "nic0 " + v.address + "/24",
 				"ip route show default | cut -d ' ' -f 3":                                                           "192.0.2.1",
 				"grep -hs ^nameserver /run/systemd/resolve/resolv.conf /run/resolvconf/resolv.conf || true":         "nameserver 192.0.2.65",
