@@ -12,7 +12,13 @@ import (
 // Run runs the scenarios on a cluster in this cloud. The first scenario creates it.
 func (d *Datacenter) Run(t *testing.T, spec string, scenarios []Scenario) {
 	t.Helper()
-	NewCluster(t, d.cluster, spec, d.plugin(t, filepath.Join(d.World.Dir, "..", "pulumi"))...).Run(t, scenarios)
+	NewCluster(t, d.cluster, spec, d.Env(t)...).Run(t, scenarios)
+}
+
+// Env installs the mock plugin, and returns the environment in which clusterctl uses this cloud.
+func (d *Datacenter) Env(t *testing.T) []string {
+	t.Helper()
+	return d.plugin(t, filepath.Join(d.World.Dir, "..", "pulumi"))
 }
 
 // plugin installs the stand-in in a home of its own for Pulumi, and gives the environment for it.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,6 +37,7 @@ type Datacenter struct {
 	spec     *spec.Cluster            // of the machines
 	runs     map[string]standin.Thing // instances by id
 	routed   map[string]bool          // public addresses behind the ids of their instances
+	restarts atomic.Bool
 }
 
 // NewDatacenter begins to follow a world that has nothing in it.
@@ -93,7 +95,7 @@ func (d *Datacenter) follow(ctx context.Context) error {
 	if err := d.start(ctx, there, things); err != nil {
 		return err
 	}
-	return d.route(ctx, things)
+	return errors.Join(d.restart(ctx), d.route(ctx, things))
 }
 
 // start makes the machines that are missing, all at once, and lets each boot.
