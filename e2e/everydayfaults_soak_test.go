@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -14,6 +15,9 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/history"
+	"clusterctl/phases/engine/disruption"
+	"clusterctl/provision/host"
+	"clusterctl/provision/host/sshhost"
 )
 
 // everydayFault is a fault of a host that no run of up repairs.
@@ -101,7 +105,52 @@ func TestEverydayFaults(t *testing.T) {
 			}
 		}})
 	}
-	s.Run(t, scenarios)
+	s.Run(t, append(scenarios,
+		harness.Scenario{Name: "RepairAfterAnUnfinishedRollout", Run: func(t *testing.T, _ *harness.Cluster) { repairAfterAnUnfinishedRollout(t, s) }},
+		harness.Scenario{Name: "Clone", Run: func(t *testing.T, _ *harness.Cluster) { cloneAWorker(t, s) }}))
+}
+
+// repairAfterAnUnfinishedRollout requires that up does not wait for a pod on the node that it has to repair.
+func repairAfterAnUnfinishedRollout(t *testing.T, s *damageSite) {
+	worker := s.workers[1]
+	s.Kubectl(t, "create", "deployment", "pinned", "--image="+release.NewFormat().ImageName(release.PauseImage), "--replicas=0")
+	defer s.Kubectl(t, "delete", "deployment", "pinned")
+	s.Kubectl(t, "patch", "deployment", "pinned", `--patch={"spec":{"replicas":1,"template":{"spec":{"nodeName":"`+worker+`"}}}}`)
+	s.Kubectl(t, "rollout", "status", "deployment/pinned")
+	const record = `{"workloads":[{"Kind":"Deployment","Namespace":"default","Name":"pinned","ready":1}],"recovering":true}`
+	s.Kubectl(t, "delete", "configmap", disruption.ConfigMap, "--namespace=kube-system", "--ignore-not-found")
+	s.Kubectl(t, "create", "configmap", disruption.ConfigMap, "--namespace=kube-system", "--from-literal="+s.workers[0]+"="+record)
+	s.Shell(t, worker, "systemctl stop kubelet")
+	s.Kubectl(t, "wait", "pod", "--selector=app=pinned", "--for=condition=Ready=false", "--timeout=3m")
+	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
+	s.AwaitNoProblems(t)
+}
+
+// cloneAWorker runs a worker's kubelet on a second machine, and then tries to add that machine to the cluster.
+func cloneAWorker(t *testing.T, s *damageSite) {
+	const spare = "cp-2"
+	machines := host.NewPool(s.machines, sshhost.NewFleet(sshhost.Options{}).Open)
+	defer func() { _ = machines.Close() }() // The test is over.
+	clone, err := machines.Get(spare)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const files = "opt/clusterctl usr/local/bin etc/kubernetes etc/containerd var/lib/clusterctl etc/systemd/system/*.service"
+	var disk bytes.Buffer
+	if _, err := s.Host(s.workers[1]).Run(t.Context(), host.Cmd{Args: []string{"sh", "-c", "cd / && tar -c " + files}, Root: true, Stdout: &disk}); err != nil {
+		t.Fatal(err)
+	}
+	const boot = "tar -x -C / && systemctl daemon-reload && systemctl start --no-block containerd clusterctl-balancer kubelet"
+	if _, err := clone.Run(t.Context(), host.Cmd{Args: []string{"sh", "-c", boot}, Root: true, Stdin: &disk}); err != nil {
+		t.Fatal(err)
+	}
+	defer s.AwaitNoProblems(t)
+	defer s.rack.PowerOff(t, spare)
+	everydayFault{first: []string{"a copy of the host probably runs a second kubelet"}, step: "shut down the copy"}.await(t, s.Cluster, false)
+
+	defer s.listPlanes(t, s.planes[0])
+	s.listPlanes(t, s.planes...)
+	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 1).Says(t, "is a copy of host "+s.workers[1], "install its operating system afresh")
 }
 
 const deadWebhookOnEverything = `{"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": "dead"},
