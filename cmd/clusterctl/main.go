@@ -26,6 +26,9 @@ func main() {
 	if os.Args[0] == source.InterpreterName {
 		os.Exit(source.Interpret(os.Args[1:], os.Stdin, os.Stdout))
 	}
+	if os.Getenv("GOGC") == "" {
+		limitGarbage()
+	}
 	serveLocalPower(context.Background())
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler))       // Kubernetes' clients return what goes wrong, and log it beside
 	log.SetOutput(io.Discard)                               // so does Helm
