@@ -21,6 +21,7 @@ import (
 	"clusterctl/phases/workflows/session"
 	"clusterctl/pki"
 	"clusterctl/provision"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -244,6 +245,13 @@ func (c SavedChange) showed(now SavedChange) bool {
 
 func (c SavedChange) key() [3]string { return [3]string{c.Host, c.Kind, c.Name} }
 
+// starts reports whether the plan starts or adopts a machine. The plan could not inspect it, and shows a full installation.
+func (p *SavedPlan) starts(host string) bool {
+	return slices.ContainsFunc(p.Changes, func(c SavedChange) bool {
+		return c.Kind == "host" && c.Name == host && (c.Verb == plan.Verb(provision.Start) || c.Verb == plan.Verb(provision.Adopt))
+	})
+}
+
 // sameSpec reports whether a spec has the settings with which the plan was made.
 func (p *SavedPlan) sameSpec(s *spec.Cluster) bool {
 	return p.SpecSHA256 == s.Hash || p.SettingsSHA256 == redact.SettingsHash(s)
@@ -278,6 +286,7 @@ func (p *SavedPlan) check(r *Run) error {
 		switch {
 		case covered[now.object], slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) && c.showed(now) }):
 		case slices.Contains(p.NewHosts, cmp.Or(now.Host, now.Name)) && now.Verb != plan.Verb(provision.Replace): // An earlier run has set it up in part.
+		case now.Verb == plan.Update && slices.ContainsFunc(same, func(c SavedChange) bool { return c.Verb == plan.Create && c.Digest == "" }) && p.starts(now.Host):
 		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) }):
 			more = append(more, text+" (over a change that was made after the review)")
 		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.Verb == now.Verb }):
@@ -303,6 +312,7 @@ func (p *SavedPlan) check(r *Run) error {
 	}
 	impact := r.impact()
 	impact.OfSteps = nil // The steps were compared above.
+	impact.Added = slices.DeleteFunc(impact.Added, func(h inventory.Host) bool { return p.starts(h.Name) })
 	if _, resumes := pending.Find(r.Unfinished, pending.StoppedRollout); resumes {
 		impact.Outages = nil // The run waits for the replicas that the interrupted drain has evicted.
 	}
