@@ -147,6 +147,15 @@ func cloneAWorker(t *testing.T, s *damageSite) {
 	defer s.AwaitNoProblems(t)
 	defer s.rack.PowerOff(t, spare)
 	everydayFault{first: []string{"a copy of the host probably runs a second kubelet"}, step: "shut down the copy"}.await(t, s.Cluster, false)
+	harness.Eventually(t, 3*time.Minute, "status reports the Lease conflicts", func(context.Context) error {
+		if r := s.CLI(t, "status", s.Spec); !strings.Contains(r.Stdout, "keeps renewing the Lease") {
+			return fmt.Errorf("status says:\n%s", r.Stdout)
+		}
+		return nil
+	})
+	for range 3 {
+		s.CLI(t, "doctor", s.Spec).Exits(t, 1).Says(t, "runs a second kubelet")
+	}
 
 	defer s.listPlanes(t, s.planes[0])
 	s.listPlanes(t, s.planes...)

@@ -28,3 +28,12 @@ func TestNodeThatAnotherMachineWritesIsAProblem(t *testing.T) {
 		t.Errorf("findings %v for a node that is not Ready", found)
 	}
 }
+
+func TestRepeatedLeaseConflictsShowASecondKubelet(t *testing.T) {
+	const line = `E0109 controller.go:260] "Failed to update lease" err="Operation cannot be fulfilled on leases.coordination.k8s.io"` + "\n"
+	for conflicts, want := range map[int]int{0: 0, 2: 0, 6: 1} {
+		if found := leaseConflicts("w-2", []byte(strings.Repeat(line, conflicts))); len(found) != want {
+			t.Errorf("%d conflicts: findings %v", conflicts, found)
+		}
+	}
+}

@@ -36,8 +36,9 @@ type Host struct {
 	CertName            string // the certificate that expires first
 	CertEnd             time.Time
 
-	vitals observe.Vitals
-	since  string // completes the message about a node that is not Ready
+	vitals    observe.Vitals
+	since     string // completes the message about a node that is not Ready
+	rewritten bool   // the status of its Node was written moments ago
 }
 
 // NodeState is the state of a host's Node.

@@ -207,6 +207,7 @@ func Read(ctx context.Context, e *engine.Env, seen cluster.Snapshot, stored *pki
 	e.Use(c.Excluding(s.away()...))
 	s.readVirtualIP(ctx, e, note)
 	s.readNodes(ctx, e, note)
+	s.readLeaseConflicts(ctx, e, parallel, note)
 	if !slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Node == NodeUnknown }) { // Both need the API.
 		s.readNetwork(ctx, e, parallel, note)
 		s.readStrangers(ctx, e, note)
@@ -357,7 +358,7 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 			continue
 		}
 		s.Hosts[i].Node, s.Hosts[i].since = readiness(n)
-		s.Hosts[i].Cordoned = n.Spec.Unschedulable
+		s.Hosts[i].Cordoned, s.Hosts[i].rewritten = n.Spec.Unschedulable, rewritten(s.Hosts[i], n)
 		for _, f := range append(shortages(e.Cluster.Spec.Path, n), otherMachine(s.Hosts[i], n)...) {
 			note(f)
 		}
