@@ -1,4 +1,5 @@
 # Three control-plane nodes and three workers in a new VPC. See docs/providers/aws.md.
+# This cluster exceeds the default vCPU quota of a new account. The spec of "clusterctl spec init" does not.
 #
 #   export AWS_PROFILE=...                # or any other standard credential source
 #   clusterctl plan examples/aws.yaml     # previews the changes

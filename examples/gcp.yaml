@@ -1,4 +1,5 @@
 # Three control-plane nodes and three workers in a new network. See docs/providers/gcp.md.
+# This cluster exceeds the default vCPU quota of a new account. The spec of "clusterctl spec init" does not.
 #
 #   gcloud auth application-default login # or any other standard credential source
 #   clusterctl plan examples/gcp.yaml     # previews the changes
