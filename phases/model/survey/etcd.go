@@ -37,7 +37,7 @@ func (s *survey) observeEtcd(ctx context.Context, early <-chan etcdapi.Members) 
 	}
 	if err == nil {
 		// The list is that of the recorded cluster. A cluster that was restored later can serve without it.
-		out.Members, out.NothingServes = list, list.Lost() && !(list.Superseded() && s.AnyServing(ctx))
+		out.Members, out.NothingServes = list, list.Lost() && (!list.Superseded() || !s.AnyServing(ctx))
 		return nil
 	}
 	if runs {
