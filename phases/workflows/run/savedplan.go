@@ -245,11 +245,17 @@ func (c SavedChange) showed(now SavedChange) bool {
 
 func (c SavedChange) key() [3]string { return [3]string{c.Host, c.Kind, c.Name} }
 
-// starts reports whether the plan starts or adopts a machine. The plan could not inspect it, and shows a full installation.
-func (p *SavedPlan) starts(host string) bool {
-	return slices.ContainsFunc(p.Changes, func(c SavedChange) bool {
-		return c.Kind == "host" && c.Name == host && (c.Verb == plan.Verb(provision.Start) || c.Verb == plan.Verb(provision.Adopt))
-	})
+// newHosts returns the hosts whose installation was reviewed. A plan cannot inspect a machine that it starts or adopts, and
+// shows it as empty. Such a machine counts only if it is among the hosts that turn out to be empty.
+func (p *SavedPlan) newHosts(empty []inventory.Host) []string {
+	out := slices.Clone(p.NewHosts)
+	for _, c := range p.Changes {
+		starts := c.Kind == "host" && (c.Verb == plan.Verb(provision.Start) || c.Verb == plan.Verb(provision.Adopt))
+		if starts && slices.ContainsFunc(empty, func(h inventory.Host) bool { return h.Name == c.Name }) {
+			out = append(out, c.Name)
+		}
+	}
+	return out
 }
 
 // sameSpec reports whether a spec has the settings with which the plan was made.
@@ -274,7 +280,8 @@ func (p *SavedPlan) check(r *Run) error {
 	if p.SpecSHA256 != "" && (!p.sameSpec(r.Spec) || !sameSecrets) && len(changes) > 0 {
 		return p.refuse(c.Spec, "it changes machines or adds hosts, and the spec has changed since")
 	}
-	covered := p.coveredObjects(r)
+	covered, impact := p.coveredObjects(r), r.impact()
+	newHosts := p.newHosts(impact.Added)
 	reviewed := map[[3]string][]SavedChange{}
 	for _, c := range p.Changes {
 		reviewed[c.key()] = append(reviewed[c.key()], c)
@@ -285,8 +292,7 @@ func (p *SavedPlan) check(r *Run) error {
 		text := strings.TrimPrefix(now.Host+": "+now.title, ": ")
 		switch {
 		case covered[now.object], slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) && c.showed(now) }):
-		case slices.Contains(p.NewHosts, cmp.Or(now.Host, now.Name)) && now.Verb != plan.Verb(provision.Replace): // An earlier run has set it up in part.
-		case now.Verb == plan.Update && slices.ContainsFunc(same, func(c SavedChange) bool { return c.Verb == plan.Create && c.Digest == "" }) && p.starts(now.Host):
+		case slices.Contains(newHosts, cmp.Or(now.Host, now.Name)) && now.Verb != plan.Verb(provision.Replace): // An earlier run has set it up in part.
 		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) }):
 			more = append(more, text+" (over a change that was made after the review)")
 		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.Verb == now.Verb }):
@@ -310,9 +316,8 @@ func (p *SavedPlan) check(r *Run) error {
 	if weaker := weakened(p.Safeguards, r.safeguards()); len(weaker) > 0 {
 		return p.refuse(c.Spec, "these safeguards differ from the reviewed ones: "+prose.Few(weaker))
 	}
-	impact := r.impact()
 	impact.OfSteps = nil // The steps were compared above.
-	impact.Added = slices.DeleteFunc(impact.Added, func(h inventory.Host) bool { return p.starts(h.Name) })
+	impact.Added = slices.DeleteFunc(impact.Added, func(h inventory.Host) bool { return slices.Contains(newHosts, h.Name) })
 	if _, resumes := pending.Find(r.Unfinished, pending.StoppedRollout); resumes {
 		impact.Outages = nil // The run waits for the replicas that the interrupted drain has evicted.
 	}
