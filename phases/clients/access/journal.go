@@ -11,16 +11,21 @@ import (
 )
 
 // journal returns the end of a unit's log, or "" if it cannot be read. The stack dump of a crash can fill most of it.
-func (e *Clients) journal(ctx context.Context, name, unit string) string {
+func (e *Clients) journal(ctx context.Context, name, unit string, options ...string) string {
 	h, err := e.Hosts.Get(name)
 	if err != nil {
 		return ""
 	}
-	out, err := h.Run(ctx, host.Cmd{Args: []string{"journalctl", "--unit", unit, "--lines", "2000", "--boot", "--no-pager", "--output", "cat"}, Root: true})
+	out, err := h.Run(ctx, host.Cmd{Args: append([]string{"journalctl", "--unit", unit, "--lines", "2000", "--boot", "--no-pager", "--output", "cat"}, options...), Root: true})
 	if err != nil {
 		return ""
 	}
 	return strings.TrimSpace(string(out.Stdout))
+}
+
+// LastMinute returns what a unit has logged in the last minute, or "" if its log cannot be read.
+func (e *Clients) LastMinute(ctx context.Context, name, unit string) string {
+	return e.journal(ctx, name, unit, "--since=-1min")
 }
 
 // LastError returns a clause that says why a unit crashed last, or "".

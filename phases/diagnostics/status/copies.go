@@ -1,8 +1,8 @@
 package status
 
 import (
-	"bytes"
 	"context"
+	"regexp"
 	"slices"
 	"time"
 
@@ -11,10 +11,11 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/finding"
 	"clusterctl/provision/fanout"
-	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
+
+const secondMachineCode = "second-machine"
 
 // otherMachine reports a Ready Node whose status another machine has written. Two kubelets overwrite each other, so a single
 // reading can miss the second one. readLeaseConflicts covers that case.
@@ -24,7 +25,7 @@ func otherMachine(h Host, n corev1.Node) []finding.Finding {
 		return nil
 	}
 	f := faultf(h.Name, "node %s has the machine ID %s, but its host has %s, so a copy of the host probably runs a second kubelet", h.Name, remedy.Quote(reported), remedy.Quote(own))
-	f.Code, f.Layer = "second-machine", finding.Host
+	f.Code, f.Layer = secondMachineCode, finding.Host
 	f.Remedy = remedy.Join(finding.CopyRemedy, "if you have changed the host's machine ID instead, restart its kubelet")
 	return []finding.Finding{f}
 }
@@ -41,26 +42,28 @@ func rewritten(h Host, n corev1.Node) bool {
 func (s *Status) readLeaseConflicts(ctx context.Context, e *engine.Env, parallel int, note func(finding.Finding)) {
 	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
-	suspects := slices.DeleteFunc(slices.Clone(s.Hosts), func(h Host) bool { return !h.rewritten })
+	suspects := slices.DeleteFunc(slices.Clone(s.Hosts), func(h Host) bool {
+		return !h.rewritten || slices.ContainsFunc(s.Problems, func(f finding.Finding) bool { return f.Host == h.Name && f.Code == secondMachineCode })
+	})
 	_ = fanout.Each(ctx, parallel, suspects, func(_ int, h Host) error { // Other checks report a host that does not respond.
-		if handle, err := e.Hosts.Get(h.Name); err == nil {
-			out, _ := handle.Run(ctx, host.Cmd{Args: []string{"journalctl", "--unit", "kubelet", "--since=-1min", "--output", "cat"}, Root: true})
-			for _, f := range leaseConflicts(h.Name, out.Stdout) {
-				note(f)
-			}
+		for _, f := range leaseConflicts(h.Name, e.LastMinute(ctx, h.Name, "kubelet")) {
+			note(f)
 		}
 		return nil
 	})
 }
 
+// leaseConflict matches the kubelet's error in both of its log formats.
+var leaseConflict = regexp.MustCompile(`"Failed to update lease".*"Operation cannot be fulfilled`)
+
 // leaseConflicts reads a minute of a kubelet's log. A kubelet renews its Lease six times in a minute, and a timeout can
 // cause a single conflict.
-func leaseConflicts(name string, log []byte) []finding.Finding {
+func leaseConflicts(name string, log string) []finding.Finding {
 	const leastConflicts = 4
-	if bytes.Count(log, []byte(`"Failed to update lease" err="Operation cannot be fulfilled`)) < leastConflicts {
+	if len(leaseConflict.FindAllString(log, leastConflicts)) < leastConflicts {
 		return nil
 	}
 	f := faultf(name, "another process keeps renewing the Lease of node %s, so a copy of the host probably runs a second kubelet", name)
-	f.Code, f.Layer, f.Remedy = "second-machine", finding.Host, finding.CopyRemedy
+	f.Code, f.Layer, f.Remedy = secondMachineCode, finding.Host, finding.CopyRemedy
 	return []finding.Finding{f}
 }

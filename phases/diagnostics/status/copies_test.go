@@ -30,10 +30,14 @@ func TestNodeThatAnotherMachineWritesIsAProblem(t *testing.T) {
 }
 
 func TestRepeatedLeaseConflictsShowASecondKubelet(t *testing.T) {
-	const line = `E0109 controller.go:260] "Failed to update lease" err="Operation cannot be fulfilled on leases.coordination.k8s.io"` + "\n"
-	for conflicts, want := range map[int]int{0: 0, 2: 0, 6: 1} {
-		if found := leaseConflicts("w-2", []byte(strings.Repeat(line, conflicts))); len(found) != want {
-			t.Errorf("%d conflicts: findings %v", conflicts, found)
+	for _, line := range []string{
+		`E0109 controller.go:260] "Failed to update lease" err="Operation cannot be fulfilled on leases.coordination.k8s.io"`,
+		`{"caller":"lease/controller.go:260","msg":"Failed to update lease","err":"Operation cannot be fulfilled on leases.coordination.k8s.io"}`,
+	} {
+		for conflicts, want := range map[int]int{0: 0, 2: 0, 6: 1} {
+			if found := leaseConflicts("w-2", strings.Repeat(line+"\n", conflicts)); len(found) != want {
+				t.Errorf("%d times %s: findings %v", conflicts, line, found)
+			}
 		}
 	}
 }
