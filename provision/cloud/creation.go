@@ -6,29 +6,37 @@ import (
 	"slices"
 
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // refuseCreation refuses a new cluster that would cost money and not work.
 func refuseCreation(k known) error {
-	var reasons []string
-	if connectsFromNowhere(k) {
-		reasons = append(reasons, fmt.Sprintf("%s.access.sshFrom has only example ranges, so clusterctl could not reach the hosts; %s", k.kind.field,
-			remedy.Text("set it to the public address range that you connect from")))
-	}
-	if k.cluster.Spec.FailsBalancerChecks() {
-		reasons = append(reasons, fmt.Sprintf("the health checks of an AWS load balancer do not support TLS 1.3; %s",
-			remedy.Text("remove tls-min-version from spec.kubernetes.apiServerArgs")))
-	}
-	if len(reasons) > 0 {
+	if reasons := CreationObstacles(k.cluster.Spec); len(reasons) > 0 {
 		return &remedy.RefusedError{Reasons: reasons}
 	}
 	return nil
 }
 
+// CreationObstacles returns the reasons why "up" refuses to create a cluster in a cloud, as far as the spec shows them.
+func CreationObstacles(c *spec.Cluster) (reasons []string) {
+	k, err := kindOf(c)
+	if err != nil { // The provider is not a cloud.
+		return nil
+	}
+	if connectsFromNowhere(k.access, c.Spec.Provider.Cloud()) {
+		reasons = append(reasons, fmt.Sprintf("%s.access.sshFrom has only example ranges, so clusterctl could not reach the hosts; %s", k.field,
+			remedy.Text("set it to the public address range that you connect from")))
+	}
+	if c.FailsBalancerChecks() {
+		reasons = append(reasons, fmt.Sprintf("the health checks of an AWS load balancer do not support TLS 1.3; %s",
+			remedy.Text("remove tls-min-version from spec.kubernetes.apiServerArgs")))
+	}
+	return reasons
+}
+
 // connectsFromNowhere reports whether SSH must come from the internet, but is allowed only from documentation ranges.
 // A private network can use such a range, and a proxy may need no rule.
-func connectsFromNowhere(k known) bool {
-	access, settings := k.kind.access, k.cluster.Spec.Spec.Provider.Cloud()
+func connectsFromNowhere(access spec.CloudAccess, settings *spec.CloudSettings) bool {
 	if len(access.SSHFrom) == 0 || access.SSH == "private" || len(settings.ProxyCommand) > 0 || settings.UseSSHConfig {
 		return false
 	}

@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/diagnostics/redact"
+	"clusterctl/provision/cloud"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -161,6 +162,11 @@ func validateSpecs(streams Streams, format view.Format, args []string) error {
 			addPresetWarnings(c)
 			for _, p := range c.Warnings {
 				streams.notes(format)(fmt.Sprintf("warning: %s:%d: %s", cmp.Or(p.File, c.File), p.Line, p))
+			}
+		}
+		if c := loaded.Cluster; c != nil {
+			for _, reason := range cloud.CreationObstacles(c) {
+				streams.notes(format)(fmt.Sprintf("warning: %s: \"up\" would not create this cluster: %s", c.File, reason))
 			}
 		}
 		check, err := checkSpec(loaded)

@@ -147,3 +147,15 @@ func TestSpecSchemaIsJSON(t *testing.T) {
 		t.Errorf("code %d, %.100s", code, out)
 	}
 }
+
+func TestSpecValidateWarnsAboutTheStartersExampleRange(t *testing.T) {
+	for kind, warns := range map[string]bool{"aws": true, "gcp": true, "vsphere": false, "local": false} {
+		path := filepath.Join(t.TempDir(), "c.yaml")
+		if err := os.WriteFile(path, spec.Example(kind), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if code, _, notes := runCLI(t, "spec", "validate", path); code != 0 || strings.Contains(notes, "sshFrom has only example ranges") != warns {
+			t.Errorf("%s: code %d, standard error %q", kind, code, notes)
+		}
+	}
+}
