@@ -93,6 +93,12 @@ func TestInputLimits(t *testing.T) {
 			f.spec(localHosts + "  host: {files: [{path: /opt/data, source: data" + fields + "}]}\n")
 		}
 	}
+	shortValues := func(item string) func(inputFiles, int) {
+		return func(f inputFiles, count int) {
+			f.write("a.yaml", "{apiVersion: example.com/v1, kind: Thing, metadata: {name: a}, spec: {a: ["+strings.Repeat(item, count)+"]}}")
+			f.manifest("a.yaml")
+		}
+	}
 	for _, c := range []struct {
 		name, command string
 		below, above  int
@@ -118,6 +124,14 @@ func TestInputLimits(t *testing.T) {
 				return numbered(size/4096, "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: c%d}, data: {a: "+strings.Repeat("x", 4000)+"}}\n")
 			})
 			f.manifest("a.yaml")
+		}},
+		{"numbers", "plan", 2_990_000, 30_000_000, "too many values", shortValues("1,")},
+		{"mappings", "plan", 990_000, 9_000_000, "too many values", shortValues("{a: b},")},
+		{"keys without values", "plan", 1_490_000, 15_000_000, "too many values", shortValues("{a},")},
+		{"objects of a kustomization", "spec validate", 5000, 500_000, "divide it into several add-ons", func(f inputFiles, count int) {
+			f.write("app/a.yaml", numbered(count, "---\n{apiVersion: v1, kind: ServiceAccount, metadata: {name: a%d}}\n"))
+			f.write("app/kustomization.yaml", "resources: [a.yaml]\n")
+			f.manifest("app")
 		}},
 		{"nesting", "plan", 490, 9000, "nested more than 500 levels", func(f inputFiles, depth int) {
 			f.chart("      values: " + strings.Repeat("{a: ", depth) + "b" + strings.Repeat("}", depth) + "\n")

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -20,8 +21,24 @@ const (
 	maxSpecKeys = 10_000 // of one mapping; the spec's decoder compares each key with all others
 )
 
-// CheckAliases limits the aliases and the nesting of YAML that another library parses. It leaves syntax errors to that library.
+// maxIndicators limits the characters that begin or separate YAML values. A parsed value needs about 200 bytes, so a file
+// of short values would otherwise need a hundred times its size. Counting them needs no parser.
+const (
+	indicators    = ",:-?[{"
+	maxIndicators = 3_000_000
+)
+
+// CheckAliases limits the values, the aliases and the nesting of YAML that another library parses. It leaves syntax errors
+// to that library.
 func CheckAliases(path string, text []byte) error {
+	count := 0
+	for _, c := range []byte(indicators) {
+		count += bytes.Count(text, []byte{c})
+	}
+	if count > maxIndicators {
+		return &Error{Path: path, Problems: []Problem{{Suggestion: "divide it into several files",
+			Message: fmt.Sprintf("the file has too many values: more than %d million of the characters %q", maxIndicators/1_000_000, indicators)}}}
+	}
 	roots, _ := parseAll(text)
 	if problems := checkAliases(roots, math.MaxInt); problems != nil {
 		return &Error{Path: path, Problems: problems}
@@ -51,7 +68,7 @@ func checkAliases(roots []*yaml.Node, maxKeys int) (problems []Problem) {
 		if depth > maxDepth && problems == nil {
 			problems = []Problem{{Line: n.Line, Column: n.Column, Message: fmt.Sprintf("values are nested more than %d levels deep", maxDepth)}}
 		} else if n.Kind == yaml.MappingNode && len(n.Content)/2 > maxKeys && problems == nil {
-			problems = []Problem{{Line: n.Line, Column: n.Column, Message: fmt.Sprintf("a mapping has more than %d keys", maxKeys), Suggestion: "move chart values to a values file"}}
+			problems = []Problem{{Line: n.Line, Column: n.Column, Message: fmt.Sprintf("a mapping has more than %d keys", maxKeys), Suggestion: "if these are chart values, move them to a values file"}}
 		}
 		if n.Kind == yaml.AliasNode && problems == nil {
 			size, complete := anchors[n.Alias]

@@ -60,7 +60,7 @@ func TestKeysOfAMappingAreLimitedOnlyInASpec(t *testing.T) {
 		t.Errorf("at the limit: %v", problems)
 	}
 	text.WriteString("more: 1\n")
-	if got := fmt.Sprint(spec.ParseYAML([]byte(text.String())).Problems); !strings.Contains(got, "more than 10000 keys; move chart values to a values file") {
+	if got := fmt.Sprint(spec.ParseYAML([]byte(text.String())).Problems); !strings.Contains(got, "more than 10000 keys; if these are chart values, move them to a values file") {
 		t.Errorf("above the limit: %s", got)
 	}
 	succeed(t, spec.CheckAliases("values", []byte(text.String())))

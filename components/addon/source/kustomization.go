@@ -84,7 +84,11 @@ type disk struct {
 	served             servedFiles
 	notLocal           string // the kustomization and its missing source
 	refused            error  // of a file that exceeds a limit; kustomize does not pass on all errors
+	documents          int    // in the files that were read
 }
+
+// maxDocuments limits a kustomization, because kustomize compares each object with all others.
+const maxDocuments = 10_000
 
 func (d *disk) Exists(path string) bool {
 	_, err := d.served(fileRequest{Path: path})
@@ -104,13 +108,22 @@ func (d *disk) ReadFile(path string) ([]byte, error) {
 	if file.IsDir {
 		return nil, &os.PathError{Op: "read", Path: path, Err: syscall.EISDIR}
 	}
+	if err != nil {
+		if _, missing := d.served(fileRequest{Path: path}); missing == nil { // kustomize would go on to try it as a directory.
+			d.refused = cmp.Or(d.refused, err)
+		}
+		return nil, err
+	}
 	text := file.Data
+	if d.documents += len(separator.FindAllIndex(text, maxDocuments)) + 1; d.documents > maxDocuments {
+		d.refused = cmp.Or(d.refused, remedy.With(fmt.Errorf("the kustomization reads more than %d YAML documents", maxDocuments), "divide it into several add-ons"))
+	}
 	if err := d.checkLimits(path, string(text)); err != nil {
 		return nil, err
 	}
 	var k types.Kustomization
-	if err != nil || !isKustomization(filepath.Base(path)) || yaml.Unmarshal(text, &k) != nil {
-		return text, err // kustomize says what is wrong with a broken one
+	if !isKustomization(filepath.Base(path)) || yaml.Unmarshal(text, &k) != nil {
+		return text, nil // kustomize says what is wrong with a broken one
 	}
 	for _, p := range slices.Concat(k.Patches, k.PatchesJson6902) {
 		if err := d.checkLimits(path+": patch", p.Patch); err != nil {

@@ -182,3 +182,23 @@ func TestFormsThatKubectlAccepts(t *testing.T) {
 		}
 	}
 }
+
+func TestFileWithTooManyValuesIsRefused(t *testing.T) {
+	refused(t, map[string]string{"a.yaml": "a: [" + strings.Repeat("1,", 3_000_000) + "]"}, "divide it into several files")
+}
+
+func TestKustomizationWithTooManyObjectsIsRefused(t *testing.T) {
+	refused(t, map[string]string{"kustomization.yaml": "resources: [a.yaml]\n", "a.yaml": strings.Repeat("---\n"+secret, 10_000)},
+		"the kustomization reads more than 10000 YAML documents; divide it into several add-ons")
+}
+
+func TestKustomizationNamesOnlyTheFileThatItCannotRead(t *testing.T) {
+	dir := folder(t, map[string]string{"kustomization.yaml": "resources: [a.yaml]\n", "a.yaml": ""})
+	if err := os.Truncate(filepath.Join(dir, "a.yaml"), 1<<30); err != nil {
+		t.Fatal(err)
+	}
+	_, err := source.Reader{Dir: dir}.Manifests(spec.Manifests{Path: ".", Namespace: "default"})
+	if err == nil || !strings.Contains(err.Error(), "a.yaml: the file is larger than 64 MiB") || strings.Contains(err.Error(), "accumulat") {
+		t.Errorf("error %v", err)
+	}
+}
