@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -27,6 +29,9 @@ const goneTimeout = 2 * time.Minute
 // five more where there are several.
 const servedTimeout = 30 * time.Second
 
+// recordedAhead limits the objects that an interrupted run has recorded without creating them.
+const recordedAhead = 512
+
 // Cluster does steps on the Kubernetes API in order: server-side apply, with our field manager,
 // so that what others set in other fields stays (Kubernetes, "Server-Side Apply").
 func Cluster(
@@ -35,14 +40,26 @@ func Cluster(
 	if err := revalidate(ctx, api, steps); err != nil {
 		return err
 	}
-	if err := api.Record(ctx, made(steps)); err != nil {
-		return fmt.Errorf("cannot save the list of objects that are about to be applied: %w", err)
-	}
-	for _, s := range steps {
-		if err := applyObject(ctx, api, phase, s, to); err != nil {
-			return err
+	for left := range slices.Chunk(steps, recordedAhead) {
+		if err := api.Record(ctx, made(left)); err != nil {
+			return fmt.Errorf("cannot save the list of objects that are about to be applied: %w", err)
 		}
-		done(s)
+		for len(left) > 0 {
+			group := left[:independent(left)]
+			errs := make([]error, len(group))
+			var applying sync.WaitGroup
+			for i, s := range group {
+				applying.Go(func() { errs[i] = applyObject(ctx, api, phase, s, to) })
+			}
+			applying.Wait()
+			for i, s := range group {
+				if errs[i] != nil {
+					return errs[i]
+				}
+				done(s)
+			}
+			left = left[len(group):]
+		}
 	}
 	return nil
 }
