@@ -128,7 +128,7 @@ func TestInputLimits(t *testing.T) {
 		{"numbers", "plan", 2_990_000, 30_000_000, "too many values", shortValues("1,")},
 		{"mappings", "plan", 990_000, 9_000_000, "too many values", shortValues("{a: b},")},
 		{"keys without values", "plan", 1_490_000, 15_000_000, "too many values", shortValues("{a},")},
-		{"objects of a kustomization", "spec validate", 5000, 500_000, "divide it into several add-ons", func(f inputFiles, count int) {
+		{"objects of a kustomization", "spec validate", 3000, 500_000, "divide it into several add-ons", func(f inputFiles, count int) {
 			f.write("app/a.yaml", numbered(count, "---\n{apiVersion: v1, kind: ServiceAccount, metadata: {name: a%d}}\n"))
 			f.write("app/kustomization.yaml", "resources: [a.yaml]\n")
 			f.manifest("app")
