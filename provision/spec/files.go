@@ -42,6 +42,12 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 // ReadText is ReadFile for text. It returns UTF-8 without a byte order mark.
 func ReadText(path string) ([]byte, error) { return readText(path, MaxTextSize) }
 
+// ReadValues is ReadText for a chart's values file.
+func ReadValues(path string) ([]byte, error) { return readText(path, maxValuesSize) }
+
+// maxValuesSize limits a values file, whose parsed form needs 50 times its size.
+const maxValuesSize = 16 << 20
+
 // ReadSecret is ReadText for a password.
 func ReadSecret(path string) (string, error) {
 	text, err := ReadText(path)

@@ -7,14 +7,17 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
 )
 
 func TestSizeOfValuesIsLimited(t *testing.T) {
 	for size, refused := range map[int]bool{16 << 20: false, 16<<20 + 1: true} {
-		_, err := parseValues(resource.ChartFile{Name: "values.yaml", Data: []byte("a: " + strings.Repeat("x", size-3))})
-		if (err != nil) != refused || refused && err.Error() != "values.yaml: the values are larger than 16 MiB" {
+		r := Reader{Dir: t.TempDir()}
+		if err := os.WriteFile(filepath.Join(r.Dir, "values.yaml"), []byte("a: "+strings.Repeat("x", size-3)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, err := r.values(spec.Chart{ValuesFiles: []string{"values.yaml"}})
+		if (err != nil) != refused || refused && !strings.HasSuffix(err.Error(), "values.yaml: the file is larger than 16 MiB") {
 			t.Errorf("%d bytes: error %v", size, err)
 		}
 	}

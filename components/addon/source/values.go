@@ -60,7 +60,7 @@ func (r Reader) values(c spec.Chart) (map[string]any, error) {
 	out := map[string]any{}
 	for _, name := range c.ValuesFiles {
 		path := spec.JoinPath(r.Dir, name)
-		text, err := spec.ReadText(path)
+		text, err := spec.ReadValues(path)
 		if err != nil {
 			return nil, err
 		}
@@ -78,13 +78,7 @@ func (r Reader) values(c spec.Chart) (map[string]any, error) {
 	return loader.MergeMaps(out, inline), err
 }
 
-// maxValuesSize limits a values file, whose parsed form needs 50 times its size.
-const maxValuesSize = 16 << 20
-
 func parseValues(file resource.ChartFile) (map[string]any, error) {
-	if len(file.Data) > maxValuesSize {
-		return nil, fmt.Errorf("%s: the values are larger than %d MiB", file.Name, maxValuesSize>>20)
-	}
 	if err := spec.CheckAliases(file.Name, file.Data); err != nil {
 		return nil, err
 	}
