@@ -99,6 +99,13 @@ func TestInputLimits(t *testing.T) {
 			f.manifest("a.yaml")
 		}
 	}
+	kustomized := func(write func(inputFiles, int)) func(inputFiles, int) {
+		return func(f inputFiles, count int) {
+			write(f, count)
+			f.write("kustomization.yaml", "resources: [a.yaml]\n")
+			f.manifest(".")
+		}
+	}
 	for _, c := range []struct {
 		name, command string
 		below, above  int
@@ -133,6 +140,8 @@ func TestInputLimits(t *testing.T) {
 			f.write("app/kustomization.yaml", "resources: [a.yaml]\n")
 			f.manifest("app")
 		}},
+		{"numbers in a kustomization", "plan", 990_000, 2_900_000, "too many values", kustomized(shortValues("1,"))},
+		{"keys without values in a kustomization", "plan", 490_000, 1_400_000, "too many values", kustomized(shortValues("{a},"))},
 		{"nesting", "plan", 490, 9000, "nested more than 500 levels", func(f inputFiles, depth int) {
 			f.chart("      values: " + strings.Repeat("{a: ", depth) + "b" + strings.Repeat("}", depth) + "\n")
 		}},

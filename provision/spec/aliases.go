@@ -31,11 +31,7 @@ const (
 // CheckAliases limits the values, the aliases and the nesting of YAML that another library parses. It leaves syntax errors
 // to that library.
 func CheckAliases(path string, text []byte) error {
-	count := 0
-	for _, c := range []byte(indicators) {
-		count += bytes.Count(text, []byte{c})
-	}
-	if count > maxIndicators {
+	if countIndicators(text) > maxIndicators {
 		return &Error{Path: path, Problems: []Problem{{Suggestion: "divide it into several files",
 			Message: fmt.Sprintf("the file has too many values: more than %d million of the characters %q", maxIndicators/1_000_000, indicators)}}}
 	}
@@ -44,6 +40,13 @@ func CheckAliases(path string, text []byte) error {
 		return &Error{Path: path, Problems: problems}
 	}
 	return nil
+}
+
+func countIndicators(text []byte) (count int) {
+	for _, c := range []byte(indicators) {
+		count += bytes.Count(text, []byte{c})
+	}
+	return count
 }
 
 // parseAll returns the roots of the documents before the first syntax error.

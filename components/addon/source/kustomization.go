@@ -84,11 +84,8 @@ type disk struct {
 	served             servedFiles
 	notLocal           string // the kustomization and its missing source
 	refused            error  // of a file that exceeds a limit; kustomize does not pass on all errors
-	documents          int    // in the files that were read
+	limits             spec.KustomizeLimits
 }
-
-// maxDocuments limits a kustomization, because kustomize compares each object with all others.
-const maxDocuments = 10_000
 
 func (d *disk) Exists(path string) bool {
 	_, err := d.served(fileRequest{Path: path})
@@ -115,9 +112,6 @@ func (d *disk) ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	text := file.Data
-	if d.documents += len(separator.FindAllIndex(text, maxDocuments)) + 1; d.documents > maxDocuments {
-		d.refused = cmp.Or(d.refused, remedy.With(fmt.Errorf("the kustomization reads more than %d YAML documents", maxDocuments), "divide it into several add-ons"))
-	}
 	if err := d.checkLimits(path, string(text)); err != nil {
 		return nil, err
 	}
@@ -144,7 +138,7 @@ func (d *disk) ReadFile(path string) ([]byte, error) {
 }
 
 func (d *disk) checkLimits(name, text string) error {
-	d.refused = cmp.Or(d.refused, spec.CheckAliases(name, []byte(text)))
+	d.refused = cmp.Or(d.refused, d.limits.Add(name, []byte(text)))
 	return d.refused
 }
 

@@ -187,9 +187,19 @@ func TestFileWithTooManyValuesIsRefused(t *testing.T) {
 	refused(t, map[string]string{"a.yaml": "a: [" + strings.Repeat("1,", 3_000_000) + "]"}, "divide it into several files")
 }
 
-func TestKustomizationWithTooManyObjectsIsRefused(t *testing.T) {
-	refused(t, map[string]string{"kustomization.yaml": "resources: [a.yaml]\n", "a.yaml": strings.Repeat("---\n"+secret, 10_000)},
-		"the kustomization reads more than 10000 YAML documents; divide it into several add-ons")
+func TestKustomizationsAreLimited(t *testing.T) {
+	const tooMany = "the kustomization reads more than 10000 objects; divide it into several add-ons"
+	dense := secret + "numbers: [" + strings.Repeat("1,", 600_000) + "]\n"
+	for name, c := range map[string]struct{ a, b, says string }{
+		"documents":           {strings.Repeat("---\n"+secret, 10_000), "", tooMany},
+		"items":               {"kind: List\nitems:\n" + strings.Repeat("- {kind: Secret}\n", 10_000), "", tooMany},
+		"values of two files": {dense, dense, "; divide it into several add-ons"},
+		"keys":                {secret + "data: {" + strings.Repeat("a: b,", 10_001) + "}", "", "move them to a values file"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			refused(t, map[string]string{"kustomization.yaml": "resources: [a.yaml, b.yaml]\n", "a.yaml": c.a, "b.yaml": c.b}, c.says)
+		})
+	}
 }
 
 func TestKustomizationNamesOnlyTheFileThatItCannotRead(t *testing.T) {
