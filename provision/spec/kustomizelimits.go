@@ -6,9 +6,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// kustomize keeps several copies of each value, and compares each object and each key with all others.
+// kustomize needs up to 3 KB for each value, and compares each object and each key with all others.
 const (
-	maxKustomizeIndicators = 1_000_000
+	maxKustomizeIndicators = 600_000
 	maxKustomizeObjects    = 10_000
 )
 
@@ -21,7 +21,7 @@ func (l *KustomizeLimits) Add(path string, text []byte) error {
 		return &Error{Path: path, Problems: []Problem{{Message: "the kustomization reads " + what, Suggestion: "divide it into several add-ons"}}}
 	}
 	if l.indicators += countIndicators(text); l.indicators > maxKustomizeIndicators {
-		return exceeded(fmt.Sprintf("too many values: more than %d million of the characters %q", maxKustomizeIndicators/1_000_000, indicators))
+		return exceeded(fmt.Sprintf("too many values: more than %d of the characters %q", maxKustomizeIndicators, indicators))
 	}
 	roots, _ := parseAll(text)
 	if problems := checkAliases(roots, maxSpecKeys); problems != nil {

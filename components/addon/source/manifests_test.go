@@ -189,7 +189,7 @@ func TestFileWithTooManyValuesIsRefused(t *testing.T) {
 
 func TestKustomizationsAreLimited(t *testing.T) {
 	const tooMany = "the kustomization reads more than 10000 objects; divide it into several add-ons"
-	dense := secret + "numbers: [" + strings.Repeat("1,", 600_000) + "]\n"
+	dense := secret + "numbers: [" + strings.Repeat("1,", 400_000) + "]\n"
 	for name, c := range map[string]struct{ a, b, says string }{
 		"documents":           {strings.Repeat("---\n"+secret, 10_000), "", tooMany},
 		"items":               {"kind: List\nitems:\n" + strings.Repeat("- {kind: Secret}\n", 10_000), "", tooMany},
