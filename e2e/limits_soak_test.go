@@ -140,8 +140,8 @@ func TestInputLimits(t *testing.T) {
 			f.write("app/kustomization.yaml", "resources: [a.yaml]\n")
 			f.manifest("app")
 		}},
-		{"numbers in a kustomization", "plan", 599_000, 2_900_000, "too many values", kustomized(shortValues("1,"))},
-		{"keys without values in a kustomization", "plan", 299_000, 1_400_000, "too many values", kustomized(shortValues("{a},"))},
+		{"numbers in a kustomization", "plan", 499_000, 2_900_000, "too many values", kustomized(shortValues("1,"))},
+		{"keys without values in a kustomization", "plan", 249_000, 1_400_000, "too many values", kustomized(shortValues("{a},"))},
 		{"nesting", "plan", 490, 9000, "nested more than 500 levels", func(f inputFiles, depth int) {
 			f.chart("      values: " + strings.Repeat("{a: ", depth) + "b" + strings.Repeat("}", depth) + "\n")
 		}},

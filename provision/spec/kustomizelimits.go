@@ -8,7 +8,7 @@ import (
 
 // kustomize needs up to 3 KB for each value, and compares each object and each key with all others.
 const (
-	maxKustomizeIndicators = 600_000
+	maxKustomizeIndicators = 500_000
 	maxKustomizeObjects    = 10_000
 )
 
