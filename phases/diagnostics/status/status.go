@@ -354,7 +354,9 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 	for _, n := range nodes.Items {
 		i := slices.IndexFunc(s.Hosts, func(h Host) bool { return h.Name == n.Name })
 		if i < 0 {
-			note(check.UnlistedNode(e.Cluster, n.Name))
+			if _, leaves := e.Cluster.Before.Get(n.Name); !leaves { // The plan has the removal of a host that the state lists.
+				note(check.UnlistedNode(e.Cluster, n.Name))
+			}
 			continue
 		}
 		s.Hosts[i].Node, s.Hosts[i].since = readiness(n)
