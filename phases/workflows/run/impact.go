@@ -181,7 +181,7 @@ func (r *Run) addHosts(to *session.Impact) {
 	}
 	for _, h := range c.Inventory.Hosts {
 		switch {
-		case h.Name == c.Replace.Host && known[h.Name]:
+		case h.Name == c.Replace.Host && (known[h.Name] || len(c.Running[h.Name]) > 0): // An older state may not list the host.
 			to.Replaced = append(to.Replaced, h)
 		case to.NewCluster || created[h.Name] || len(known) > 0 && !known[h.Name] && len(c.Running[h.Name]) == 0:
 			to.Added = append(to.Added, h)
