@@ -7,7 +7,8 @@ import (
 	"clusterctl/e2e/history"
 )
 
-// Disruptions returns what runs have restarted, drained and deleted since the last call. It omits processes that started after that call.
+// Disruptions returns what runs have restarted, drained and deleted since the last call. It omits processes that started
+// or first became ready after that call, because the plan shows a start for them.
 func (w *World) Disruptions() (out []history.Disruption) {
 	defer w.enter()()
 	out, w.disruptions, w.judged = w.disruptions, nil, time.Now()
@@ -22,7 +23,7 @@ func (w *World) disrupt(kind history.DisruptionKind, host, component string) {
 func (m *machine) recordingRestarts(do func() error) error {
 	var before []*process
 	for name := range m.units {
-		if p := m.running(name); p != nil && p.notified && p.args[0] != "" && name != etcdBalancer && !p.since.After(m.judged) {
+		if p := m.running(name); p != nil && p.notified && p.args[0] != "" && name != etcdBalancer && !p.since.After(m.judged) && !p.readyAt.After(m.judged) {
 			before = append(before, p)
 		}
 	}

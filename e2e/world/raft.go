@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 )
 
 // member is etcd's data directory on one host. The members of a quorum share one database.
@@ -221,7 +222,7 @@ func (p *process) campaign() {
 	for _, o := range followers {
 		o.leader, o.member.db = leader, db
 		if entry := db.peer(o.member.id); !o.notified {
-			entry.name, entry.started, o.notified = o.flag("name"), true, true
+			entry.name, entry.started, o.notified, o.readyAt = o.flag("name"), true, true, time.Now()
 			db.index++
 			oldest := slices.MinFunc(followers, func(a, b *process) int { return cmp.Compare(a.version(), b.version()) })
 			db.storageVersion = minor(oldest.version())[1:] + ".0"
@@ -249,7 +250,7 @@ func (p *process) chooseMember() {
 		p.storage = nil // The host belongs to a superseded cluster.
 	}
 	if p.storage != nil && !p.notified {
-		p.notified = true
+		p.notified, p.readyAt = true, time.Now()
 		p.storage.createDefaults()
 	}
 }

@@ -42,6 +42,7 @@ type process struct {
 	kill  func()
 	// notified is set once the process has told systemd that it is ready.
 	notified bool
+	readyAt  time.Time // when it did so; zero if it was ready at once
 	acted    time.Time // of a timer, a kubelet or a controller manager
 	login    login
 	backends []*machine // of a balancer, or the members of an API server
