@@ -109,7 +109,7 @@ func (p *Player) consenting(words ...string) Result {
 		p.edit(func(s *settings) { s.allowRemove = true })
 		r = p.cli(words...)
 	}
-	if outdatedSpec.MatchString(r.Stderr) {
+	if outdatedSpec.MatchString(r.Stderr) || strings.Contains(r.Stderr, "list those hosts in the spec") {
 		p.edit(func(s *settings) { *s.members() = slices.Clone(p.layout.voters) })
 		r = p.cli(words...)
 	}

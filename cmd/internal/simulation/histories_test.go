@@ -112,6 +112,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 	for _, actions := range []string{
 		"found:1 upgrade:cp-1 older-state job:certificates",
 		"found:1 grow@35 upgrade",
+		"found:3 lose-disk:cp-3 lose-disk:cp-1 power-off:cp-1 shrink:cp-1 lose-state",
 		"found:compact revoke:state@511:power-off:cp-3 repair repair settle",
 		"found:compact settle older-state replace:w-1=0",
 		"found:1 grow lose-disk:cp-2 lose-majority:cp-2 emulate shrink:cp-1",

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"clusterctl/components/linux"
 	"clusterctl/phases/checks/check"
@@ -92,6 +93,9 @@ func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (int
 		return intent, inv, err
 	}
 	switch keys := &intent.Salvage.Keys; {
+	case stored == nil && len(intent.Salvage.MayHaveData) > 0 && !s.Spec.Spec.Provider.MakesHosts(): // A provider knows all its machines.
+		return intent, inv, remedy.Refuse("no host of the spec has etcd data, but the spec lacks control-plane hosts that may have it (%s); %s",
+			strings.Join(intent.Salvage.MayHaveData, ", "), remedy.Text("list those hosts in the spec, even if they are lost, and recover the state again"))
 	case stored == nil:
 	case keys.ClusterUID == stored.ClusterUID() && (keys.Turns > stored.Turns() || stored.LacksEncryptionKey(*keys)):
 		keys.Outdated, keys.Turns = stored, max(keys.Turns, stored.Turns())

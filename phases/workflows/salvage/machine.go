@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/adoption"
+	"clusterctl/components/balancer"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/linux"
 	"clusterctl/components/renewal"
@@ -41,7 +42,7 @@ func readMachine(ctx context.Context, handle host.Host, h inventory.Host, cluste
 	paths := []string{
 		components.IdentityPath, components.ClusterCAPath, components.ClusterCAKeyPath, components.EtcdCAPath, components.FrontProxyCAPath,
 		components.ServiceKeyPath, components.ServicePubPath, kubernetes.ChainsPath, kubernetes.EncryptionPath, renewal.StorePath, adoption.MarkerPath, savedManifest,
-		linux.RemovedHostsPath,
+		linux.RemovedHostsPath, balancer.ConfigPath,
 	}
 	for _, certificate := range components.Certificates {
 		paths = append(paths, certificate.Path)
@@ -72,6 +73,18 @@ func readMachine(ctx context.Context, handle host.Host, h inventory.Host, cluste
 		return machine{}, remedy.Refuse("the machine at the address of %s is host %s of cluster %s", h.Name, m.identity.Host, m.identity.Cluster)
 	}
 	return m, nil
+}
+
+// unlistedPlanes returns the control-plane hosts that the machine's load balancer knows and an inventory lacks.
+func (m machine) unlistedPlanes(inv inventory.Inventory) (out []string) {
+	var config balancer.Config
+	_ = json.Unmarshal(m.files[balancer.ConfigPath], &config) // A dedicated etcd host has no such file.
+	for _, b := range config.Backends {
+		if _, listed := inv.Get(b.Name); !listed {
+			out = append(out, b.Name)
+		}
+	}
+	return out
 }
 
 // hasKeys reports whether the machine is a control plane that has been set up.

@@ -49,13 +49,17 @@ func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.
 		out.Notes = append(out.Notes, "these hosts are unreachable, and were not read: "+strings.Join(unread, ", "))
 	}
 	members := slices.DeleteFunc(machines, func(m machine) bool { return m.identity.UID != out.Identity.UID || !inv.RunsEtcd(m.Host) })
-	out.Identity.EtcdClusterID = etcdClusterID(ctx, members, pool, out.Identity.EtcdClusterID)
+	var hasData bool
+	out.Identity.EtcdClusterID, hasData = etcdClusterID(ctx, members, pool, out.Identity.EtcdClusterID)
+	if !hasData && len(unread) == 0 && len(members) > 0 {
+		out.MayHaveData = members[0].unlistedPlanes(inv)
+	}
 	return out, nil
 }
 
-// etcdClusterID returns the ID that most members have in their data. The identity files only break a tie, because a restore
-// rewrites them before the data.
-func etcdClusterID(ctx context.Context, members []machine, pool *host.Pool, recorded string) string {
+// etcdClusterID returns the ID that most members have in their data, and whether any has data. The identity files only break
+// a tie, because a restore rewrites them before the data.
+func etcdClusterID(ctx context.Context, members []machine, pool *host.Pool, recorded string) (id string, hasData bool) {
 	best, votes := recorded, map[string]int{}
 	for _, m := range members {
 		if handle, err := pool.Get(m.Name); err == nil {
@@ -69,7 +73,7 @@ func etcdClusterID(ctx context.Context, members []machine, pool *host.Pool, reco
 			best = id
 		}
 	}
-	return best
+	return best, len(votes) > 0
 }
 
 // Leaves returns the certificates on those of the hosts that respond. A recovery needs them from a host that it could not
