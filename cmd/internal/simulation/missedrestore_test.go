@@ -41,12 +41,3 @@ func TestReplaceRepairsTwoMembersWithDataFromBeforeARestore(t *testing.T) {
 		s.exits(0, "doctor")
 	})
 }
-
-func TestStateIsNotRecoveredWithoutTheMemberThatHasTheData(t *testing.T) {
-	t.Parallel()
-	const want = "that may have it (cp-2, cp-3)"
-	broken, log := play(t, strings.Fields("found:3 lose-disk:cp-3 lose-disk:cp-1 shrink:cp-1 lose-state"))
-	if broken != "" || !strings.Contains(log, want) || !strings.Contains(log, "list those hosts in the spec, even if they are lost, and recover the state again") {
-		t.Errorf("want a refusal with %q:\n%s", want, log)
-	}
-}

@@ -114,3 +114,16 @@ func TestInterruptedKeyRollbackStillPauses(t *testing.T) {
 		s.exits(3, rollback, "no rotation is in progress")
 	})
 }
+
+func TestStateIsNotRecoveredWithoutTheMemberThatHasTheData(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 cp-2 cp-3")
+		s.Inflict(history.LoseDisk, "cp-1")
+		s.Inflict(history.LoseDisk, "cp-3")
+		must(t, os.RemoveAll(s.stateDir()))
+		s.layOut("cp-1")
+		s.exits(5, "state recover --yes", "that may have it (cp-2, cp-3)", "list those hosts in the spec, even if they are lost, and recover the state again")
+		s.layOut("cp-1 cp-2 cp-3")
+		s.exits(3, "state recover --yes", "the state is saved", "--from members")
+	})
+}
