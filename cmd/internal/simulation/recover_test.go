@@ -127,3 +127,19 @@ func TestStateIsNotRecoveredWithoutTheMemberThatHasTheData(t *testing.T) {
 		s.exits(3, "state recover --yes", "the state is saved", "--from members")
 	})
 }
+
+func TestAnUnreachableHostDoesNotHideAnUnlistedMember(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		const all = "cp-1 cp-2 cp-3 cp-4 cp-5"
+		s.reach(all)
+		s.Inflict(history.LoseDisk, "cp-1")
+		for _, name := range strings.Fields(all)[1:] {
+			s.Inflict(history.PowerOff, name)
+		}
+		must(t, os.RemoveAll(s.stateDir()))
+		s.layOut("cp-1 cp-2 cp-3")
+		s.exits(5, "state recover --yes", "that may have it (cp-4, cp-5)")
+		s.layOut(all) // The advice works although these hosts are lost.
+		s.exits(4, "state recover --yes", "the state is saved")
+	})
+}

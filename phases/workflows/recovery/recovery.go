@@ -95,7 +95,7 @@ func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (int
 	switch keys := &intent.Salvage.Keys; {
 	case stored == nil && len(intent.Salvage.MayHaveData) > 0 && !s.Spec.Spec.Provider.MakesHosts(): // A provider knows all its machines.
 		found := []finding.Finding{{Check: finding.StaleState, Severity: finding.SeverityError,
-			Message: fmt.Sprintf("no host of the spec has etcd data, but the spec lacks control-plane hosts that may have it (%s)", strings.Join(intent.Salvage.MayHaveData, ", ")),
+			Message: fmt.Sprintf("no etcd data was found on the spec's hosts, and the spec lacks control-plane hosts that may have it (%s)", strings.Join(intent.Salvage.MayHaveData, ", ")),
 			Remedy:  "list those hosts in the spec, even if they are lost, and recover the state again"}}
 		return intent, inv, cmp.Or(s.Operator.ShowFindings(found), finding.Verdict(found))
 	case stored == nil:

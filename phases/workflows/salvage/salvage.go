@@ -51,7 +51,7 @@ func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.
 	members := slices.DeleteFunc(machines, func(m machine) bool { return m.identity.UID != out.Identity.UID || !inv.RunsEtcd(m.Host) })
 	var hasData bool
 	out.Identity.EtcdClusterID, hasData = etcdClusterID(ctx, members, pool, out.Identity.EtcdClusterID)
-	if !hasData && len(unread) == 0 && len(members) > 0 {
+	if !hasData && len(members) > 0 {
 		out.MayHaveData = members[0].unlistedPlanes(inv)
 	}
 	return out, nil
