@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -39,7 +40,7 @@ func userShell(t *testing.T, dir, prefix string) func(script string) harness.Res
 		for _, name := range []string{"MAKEFLAGS", "MAKELEVEL", "MFLAGS", "RUN", "GOFLAGS", "GOROOT", "CGO_ENABLED", "DESTDIR"} {
 			args = append(args, "--unset", name)
 		}
-		if os.Getenv("GOTOOLCHAIN") == release.GoToolchain() {
+		if name := os.Getenv("GOTOOLCHAIN"); name == "local" || name == release.GoToolchain() {
 			args = append(args, "--unset", "GOTOOLCHAIN")
 		}
 		return harness.Command{Program: "env", Args: append(args, "bash", "-eo", "pipefail", "-c", script), Env: env}.Run(t)
@@ -88,7 +89,7 @@ func TestQuickStart(t *testing.T) {
 		t.Error("the quick start left its cluster behind")
 	}
 	sh(`make install; test "$(command -v clusterctl)" = "$PREFIX/bin/clusterctl"`).Exits(t, 0)
-	installed := sh("clusterctl version").Exits(t, 0).Says(t, os.Getenv("GOTOOLCHAIN")).Stdout
+	installed := sh("clusterctl version").Exits(t, 0).Says(t, runtime.Version()).Stdout
 
 	sh(`make dist PLATFORMS=linux-amd64
 cd dist; sha256sum --check SHA256SUMS

@@ -27,39 +27,45 @@ type toolchain struct {
 // installedToolchain is the value of GOTOOLCHAIN that selects the go command on PATH.
 const installedToolchain = "local"
 
-// findToolchain selects the toolchain that GOTOOLCHAIN names, or else the pinned one. The go command downloads it.
+// findToolchain selects the toolchain that GOTOOLCHAIN names, or else the installed one. If that is older than
+// release.GoToolchain, it selects that version, which the go command downloads.
 // Values without a version select nothing, because Go's container images and some distributions set "local" for everyone.
-// If the pinned toolchain cannot be downloaded, the installed one is used, so that air-gapped builds still work.
 func findToolchain(ctx context.Context, goos, goarch string) (toolchain, error) {
 	t := toolchain{goos: goos, goarch: goarch}
-	candidates := []string{release.GoToolchain(), installedToolchain}
 	if name, _, _ := strings.Cut(os.Getenv("GOTOOLCHAIN"), "+"); strings.HasPrefix(name, "go") {
-		candidates = []string{name}
+		return t.named(ctx, name)
 	}
-	var err error
-	for _, t.name = range candidates {
-		var out []byte
-		if out, err = t.run(ctx, "/", "env", "GOVERSION"); err == nil {
-			t.version = strings.TrimSpace(string(out))
-			return t, nil
-		}
+	installed, err := t.named(ctx, installedToolchain)
+	if err != nil || !release.GoLacksFixes(installed.version, release.GoToolchain()) {
+		return installed, err
 	}
-	if errors.Is(err, exec.ErrNotFound) || t.name == installedToolchain {
-		return t, &remedy.Error{Err: fmt.Errorf("building requires Go: %w", err), Remedy: installGo}
-	}
-	return t, &remedy.Error{Err: fmt.Errorf("the Go toolchain %s is not available: %w", t.name, err), Remedy: selectGo}
+	return t.named(ctx, release.GoToolchain())
 }
 
-// keepToolchain selects the newer toolchain of an earlier build instead of the pinned one, so that a rebuild keeps its fixes.
-// make names the pinned toolchain in every build, so that name is no choice.
+// named returns the toolchain that a value of GOTOOLCHAIN selects.
+func (t toolchain) named(ctx context.Context, name string) (toolchain, error) {
+	t.name = name
+	out, err := t.run(ctx, "/", "env", "GOVERSION")
+	switch {
+	case err == nil:
+		t.version = strings.TrimSpace(string(out))
+		return t, nil
+	case errors.Is(err, exec.ErrNotFound) || name == installedToolchain:
+		return t, &remedy.Error{Err: fmt.Errorf("building requires Go: %w", err), Remedy: installGo}
+	}
+	return t, &remedy.Error{Err: fmt.Errorf("the Go toolchain %s is not available: %w", name, err), Remedy: selectGo}
+}
+
+// keepToolchain selects the newer toolchain of an earlier build instead of the default one, so that a rebuild keeps its fixes.
+// make names release.GoToolchain if the installed Go is older, so that name is no choice.
 func (b *builder) keepToolchain(ctx context.Context) {
-	if b.tools.name != release.GoToolchain() {
+	if b.tools.name != installedToolchain && b.tools.name != release.GoToolchain() {
 		return
 	}
 	kept := b.tools
 	earlier, _ := b.earlierBundles(b.release.Kubernetes)
 	for _, source := range earlier {
-		if used := release.GoVersion(source.OldestGo()); release.GoLacksFixes(kept.name, used) {
+		if used := release.GoVersion(source.OldestGo()); release.GoLacksFixes(kept.version, used) {
 			kept.name, kept.version = used, used
 		}
 	}
@@ -87,24 +93,19 @@ func (t toolchain) checkGo(subject, need string) error {
 	return &remedy.Error{Err: fmt.Errorf("%s requires Go %s or later, but the toolchain is %s", subject, need, have), Remedy: selectGo}
 }
 
-// toolchainWarnings says if the toolchain is a substitute for the pinned one, and if it lacks security fixes of the Go version
-// that upstream built this Kubernetes version with.
+// toolchainWarnings says if the toolchain lacks security fixes of the Go version that upstream built this Kubernetes version with.
 func (b *builder) toolchainWarnings(ctx context.Context) []string {
-	var out []string
-	have := release.GoVersion(b.tools.version)
-	if b.tools.name == installedToolchain {
-		out = append(out, fmt.Sprintf("the pinned Go toolchain %s cannot be downloaded, so the installed %s is used", release.GoToolchain(), have))
-	}
 	i := slices.IndexFunc(b.release.Components, func(c release.Component) bool { return c.Module == release.KubernetesModule })
 	if i < 0 {
-		return out
+		return nil
 	}
-	c := b.release.Components[i]
-	if theirs, err := b.tools.upstreamGo(ctx, b.recipe(c), c); err == nil && release.GoLacksFixes(have, theirs) { // The build reports a failed download.
-		out = append(out, fmt.Sprintf("%s lacks the latest fixes of %s, which upstream uses for Kubernetes %s; %s", have, theirs, c.Version,
-			remedy.Text("to include them, set GOTOOLCHAIN to a newer patch of Go")))
+	c, have := b.release.Components[i], release.GoVersion(b.tools.version)
+	theirs, err := b.tools.upstreamGo(ctx, b.recipe(c), c)
+	if err != nil || !release.GoLacksFixes(have, theirs) { // The build reports a failed download.
+		return nil
 	}
-	return out
+	return []string{fmt.Sprintf("%s lacks the latest fixes of %s, which upstream uses for Kubernetes %s; %s", have, theirs, c.Version,
+		remedy.Text("to include them, set GOTOOLCHAIN to a newer patch of Go"))}
 }
 
 // upstreamGo returns the toolchain in the .go-version file of a component's module.

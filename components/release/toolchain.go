@@ -11,7 +11,8 @@ import (
 //go:embed go-toolchain
 var goToolchain string
 
-// GoToolchain returns the Go toolchain that builds clusterctl and its bundles by default, such as go1.27.3.
+// GoToolchain returns the Go toolchain that builds the releases, such as go1.27.5. Other builds use the installed Go,
+// unless it is older.
 func GoToolchain() string { return strings.TrimSpace(goToolchain) }
 
 // GoVersion returns the Go release in a toolchain's version string, without the text that distributions and experiments append.

@@ -30,15 +30,24 @@ func TestToolchainBuildsEveryModule(t *testing.T) {
 
 func TestToolchainIsSelectedByMakeAndNamedInTheManual(t *testing.T) {
 	testenv.Commands(t, "make")
-	for set, want := range map[string]string{"": GoToolchain(), "local": GoToolchain(), "auto": GoToolchain(), "go1.26.8": "go1.26.8"} {
+	for _, c := range []struct{ set, installed, want string }{
+		{"", GoToolchain(), "local"},
+		{"auto", "go1.27.100", "local"},
+		{"local", "go1.27.0", GoToolchain()},
+		{"go1.26.8", GoToolchain(), "go1.26.8"},
+	} {
+		bin := t.TempDir()
+		if err := os.WriteFile(filepath.Join(bin, "go"), []byte("#!/bin/sh\necho "+c.installed+"\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
 		cmd := exec.CommandContext(t.Context(), "make", "-s", "--no-print-directory", "--eval", "selected: ; @echo $$GOTOOLCHAIN", "selected", "NATIVE=linux-amd64")
-		cmd.Dir, cmd.Env = "../..", append(os.Environ(), "GOTOOLCHAIN="+set, "MAKEFLAGS=")
-		if out, err := cmd.Output(); err != nil || strings.TrimSpace(string(out)) != want {
-			t.Errorf("GOTOOLCHAIN=%s: make selects %s, want %s; error %v", set, out, want, err)
+		cmd.Dir, cmd.Env = "../..", append(os.Environ(), "GOTOOLCHAIN="+c.set, "MAKEFLAGS=", "PATH="+bin+":"+os.Getenv("PATH"))
+		if out, err := cmd.Output(); err != nil || strings.TrimSpace(string(out)) != c.want {
+			t.Errorf("%+v: make selects %s, error %v", c, out, err)
 		}
 	}
 	for path, want := range map[string]string{
-		"README.md": GoToolchain(), "docs/start/install.md": GoToolchain(), ".github/workflows/release.yaml": "components/release/go-toolchain",
+		"docs/start/install.md": GoToolchain(), ".github/workflows/release.yaml": "components/release/go-toolchain",
 	} {
 		if text, err := os.ReadFile("../../" + path); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s does not name %s; error %v", path, want, err)
