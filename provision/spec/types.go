@@ -433,7 +433,7 @@ type UpgradePolicy struct {
 	WaitForPods []PodWait `json:"waitForPods,omitempty"`
 	// Commands to run before each drain and after each uncordon.
 	Hooks Hooks `json:"hooks,omitempty"`
-	// Whether one host tests a change of spec.registries or of the image proxy first, and rolls it back if an image in use no longer resolves. Default true.
+	// Whether one host tests a change of spec.registries, the image proxy or the containerd version first, and rolls it back if an image in use no longer resolves. Default true.
 	TestImagePulls *bool `json:"testImagePulls,omitempty"`
 	// Keep a minor upgrade reversible. The new control plane emulates the previous minor version, and etcd and the nodes are not upgraded. To finalize the upgrade, set this to false and run up. Default false.
 	Emulate bool `json:"emulate,omitempty"`

@@ -238,6 +238,8 @@ func (p *path) notPulled(pod corev1.Pod, s corev1.ContainerStatus) error {
 	switch {
 	case s.State.Waiting.Reason == "InvalidImageName":
 		do = correct
+	case says("destination policy:"):
+		do = "make the registry name only HTTPS servers in public ranges or in its own kind of range, or relax containerd's policy (docs/guides/registries.md)"
 	case says("dial tcp: lookup "):
 		do = remedy.Textf("check that the host can resolve the registry: clusterctl ssh %s %s -- getent hosts %s", p.Spec,
 			node, server)

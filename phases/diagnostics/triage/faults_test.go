@@ -221,6 +221,11 @@ func TestAnImageThatIsNotPulledIsNamedWithWhatTheRegistrySays(t *testing.T) {
 			step: "containers", component: registry,
 			remedy: "add a mirror or credentials to spec.registries, and run: clusterctl up dev.yaml",
 		},
+		"blocked redirect": {
+			broken: pull(`failed to do request: destination policy: Head "http://10.0.0.1/x": dial tcp 10.0.0.1:80: callscreen: blocked 10.0.0.1 port 80 (private): class not permitted`),
+			step:   "containers", component: registry,
+			remedy: "make the registry name only HTTPS servers in public ranges or in its own kind of range, or relax containerd's policy (docs/guides/registries.md)",
+		},
 		"unknown authority": {
 			broken: pull(`failed to do request: Head "https://registry.example/v2/web/manifests/v1": tls: failed to verify certificate: x509: certificate signed by unknown authority`),
 			step:   "containers", component: registry,

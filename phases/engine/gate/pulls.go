@@ -3,12 +3,14 @@ package gate
 import (
 	"context"
 	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -70,10 +72,15 @@ func (t *hostTest) pulls(ctx context.Context, excused []string) results {
 
 func unresolved(image string) string { return "containerd cannot resolve the image " + image }
 
+// resolve downloads an image's manifest and its configuration. The configuration is a blob, so it comes from the server that
+// has the layers.
 func resolve(ctx context.Context, h host.Host, image string) error {
 	limited, cancel := timescale.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	_, err := h.Run(limited, host.Cmd{Args: []string{"sh", "-c", pullScript, "resolve", image, containerd.RegistriesDir}, Root: true})
+	err := fetchConfiguration(image, func(args ...string) ([]byte, error) {
+		out, err := h.Run(limited, host.Cmd{Args: append([]string{"sh", "-c", pullScript, "resolve", containerd.RegistriesDir}, args...), Root: true})
+		return out.Stdout, err
+	})
 	if exit, ok := errors.AsType[*host.ExitError](err); ok {
 		lines := strings.Split(strings.TrimSpace(exit.Stderr), "\n")
 		return errors.New(strings.TrimPrefix(lines[len(lines)-1], "ctr: "))
@@ -84,11 +91,39 @@ func resolve(ctx context.Context, h host.Host, image string) error {
 	return err
 }
 
-// affectedImages returns a few images of running pods for each registry whose settings or proxy the change affects.
+// fetchConfiguration follows an image to its configuration with the commands of "ctr content". Of an index, it takes the
+// first manifest, because all platforms have the same servers.
+func fetchConfiguration(image string, content func(args ...string) ([]byte, error)) error {
+	var object struct {
+		Manifests []ocispec.Descriptor `json:"manifests"`
+		Config    ocispec.Descriptor   `json:"config"`
+	}
+	fetch := func(reference string) error {
+		text, err := content("fetch-object", reference)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(text, &object)
+	}
+	if err := fetch(image); err != nil {
+		return err
+	}
+	if len(object.Manifests) > 0 {
+		name, _, _ := strings.Cut(image, "@")
+		if err := fetch(name + "@" + object.Manifests[0].Digest.String()); err != nil {
+			return err
+		}
+	}
+	_, err := content("fetch-blob", image, object.Config.Digest.String())
+	return err
+}
+
+// affectedImages returns a few images of running pods for each registry whose settings the change affects. Another
+// proxy or another version of containerd affects all.
 // It omits the images that were imported on the hosts, so an air-gapped cluster sends no request.
 func (t *hostTest) affectedImages(ctx context.Context, h host.Host) ([]string, error) {
 	var changed, removed []string
-	proxy := false
+	all := false
 	for _, r := range t.Resources {
 		file, _ := r.(resource.File)
 		switch registry := containerd.RegistryOfFile(r.Key().Name); {
@@ -97,20 +132,20 @@ func (t *hostTest) affectedImages(ctx context.Context, h host.Host) ([]string, e
 		case registry != "":
 			changed = append(changed, registry)
 		case r.Key().Name == containerd.ProxyCAPath:
-			proxy = true
+			all = true
 		case file.Path == containerd.UnitPath:
 			live, err := h.Run(ctx, host.Cmd{Args: []string{"cat", file.Path}, Root: true})
-			proxy = proxy || err == nil && !slices.Equal(environmentLines(live.Stdout), environmentLines(file.Content))
+			all = all || err == nil && !slices.Equal(pullLines(live.Stdout), pullLines(file.Content))
 		}
 	}
-	if !proxy && len(changed) == 0 {
+	if !all && len(changed) == 0 {
 		return nil, nil
 	}
 	byRegistry := map[string][]string{}
 	err := kube.EachPod(ctx, t.Kube, metav1.NamespaceAll, metav1.ListOptions{}, func(p *corev1.Pod) {
 		for _, image := range pulledImages(p) {
 			registry := containerd.RegistryOfImage(image)
-			if (proxy || configuredBy(t.Cluster.Spec, changed, image)) && !configuredBy(t.Cluster.Spec, removed, image) &&
+			if (all || configuredBy(t.Cluster.Spec, changed, image)) && !configuredBy(t.Cluster.Spec, removed, image) &&
 				len(byRegistry[registry]) < imagesPerRegistry && !slices.Contains(byRegistry[registry], image) {
 				byRegistry[registry] = append(byRegistry[registry], image)
 			}
@@ -128,8 +163,11 @@ func configuredBy(c *spec.Cluster, entries []string, image string) bool {
 	return slices.ContainsFunc(entries, func(entry string) bool { return containerd.Configures(c, entry, image) })
 }
 
-func environmentLines(unit []byte) []resource.UnitLine {
-	return slices.DeleteFunc(slices.Collect(resource.UnitLines(string(unit))), func(line resource.UnitLine) bool { return line.Name != "Environment" })
+// pullLines returns the lines of containerd's unit that set its proxy and select its binary.
+func pullLines(unit []byte) []resource.UnitLine {
+	return slices.DeleteFunc(slices.Collect(resource.UnitLines(string(unit))), func(line resource.UnitLine) bool {
+		return line.Name != "Environment" && line.Name != "ExecStart"
+	})
 }
 
 // pulledImages returns the full names of a pod's images that came from a registry. Only a pull gives an image an ID with its repository.
