@@ -5,8 +5,8 @@ SHELL       := /bin/bash
 # Prerequisites run in their order, so that checks come before builds. Go uses all cores by itself.
 .NOTPARALLEL:
 
-KUBERNETES ?= v1.37.3
-FORMER     ?= v1.36.8
+KUBERNETES ?= v1.38.0
+FORMER     ?= v1.37.4
 SPEC       ?= examples/local.yaml
 CLI        := bin/clusterctl
 # The release tag, or else a version that sorts by commit time.
@@ -16,8 +16,10 @@ BUILD_FLAGS = -tags recipes -ldflags '-s -w -X clusterctl/components/release.too
 export HOME ?= /root
 # Tests run ip, nft and sysctl, which are not on the PATH of an ordinary Debian user.
 export PATH := $(PATH):/usr/sbin:/sbin
-# The pinned Go toolchain, unless GOTOOLCHAIN names a version. Go's container images set it to "local", which names none.
-override GOTOOLCHAIN := $(or $(filter go%,$(GOTOOLCHAIN)),$(shell cat $(dir $(firstword $(MAKEFILE_LIST)))components/release/go-toolchain))
+# The installed Go, unless GOTOOLCHAIN names a version. If the installed Go is older than OLDEST_GO, it downloads that version.
+OLDEST_GO := $(shell cat $(dir $(firstword $(MAKEFILE_LIST)))components/release/go-toolchain)
+DEFAULT_GO := $(shell { echo $(OLDEST_GO); GOTOOLCHAIN=local go env GOVERSION; } 2>/dev/null | sort -V -C && echo local || echo $(OLDEST_GO))
+override GOTOOLCHAIN := $(or $(filter go%,$(GOTOOLCHAIN)),$(DEFAULT_GO))
 export GOTOOLCHAIN
 # Every compilation is of one kind, which is that of the bundles, so each package is compiled once. Programs are stripped,
 # so nobody needs to write what debuggers read: a ninth of the time.
@@ -89,7 +91,7 @@ ssh-test-deps: test-deps
 .PHONY: toolchain
 toolchain:
 	@command -v go >/dev/null || { echo "Go is not installed: put Go 1.27 or later on PATH (https://go.dev/dl)" >&2; exit 1; }
-	@go version >/dev/null || { echo "$(GOTOOLCHAIN) is not available; to use the installed Go, set GOTOOLCHAIN=$$(GOTOOLCHAIN=local go env GOVERSION)" >&2; exit 1; }
+	@go version >/dev/null || { echo "$(GOTOOLCHAIN) is not available: install Go $(OLDEST_GO:go%=%) or later (https://go.dev/dl)" >&2; exit 1; }
 
 .PHONY: recipes
 recipes: toolchain
@@ -316,7 +318,7 @@ PREFIX     ?= /usr/local
 PLATFORMS  ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 MAINTAINER ?= clusterctl maintainers
 NATIVE     := $(shell go env GOHOSTOS GOHOSTARCH 2>/dev/null | paste -sd- -)
-NFPM       := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+NFPM       := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
 STAGE      := bin/stage
 
 # stage-OS-ARCH assembles one platform's files in the layout of a prefix.

@@ -27,7 +27,7 @@ const (
 // inCloud gives the nodes of a control plane and a worker in a cloud.
 func inCloud(t *testing.T, provider string, place inventory.Place) []components.Node {
 	t.Helper()
-	text := "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  kubernetes: {version: v1.37.3}\n" +
+	text := "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  kubernetes: {version: v1.37.4}\n" +
 		"  controlPlane: {replicas: 1}\n  workers: [{name: default, replicas: 1}]\n  provider:\n    " + provider + "}\n"
 	s, err := spec.Parse("spec.yaml", []byte(text))
 	if err != nil {
@@ -124,7 +124,7 @@ func TestBundleWithoutTheCloudControllerSaysHowToBuildIt(t *testing.T) {
 	n := inCloud(t, awsProvider+"}", awsPlace())[0]
 	delete(n.Binaries, cloudcontroller.AWSName)
 	_, err := cloudcontroller.AWS{}.Resources(n)
-	if err == nil || !strings.HasSuffix(err.Error(), "clusterctl bundle build --kubernetes v1.37.3 --with "+release.AWS) {
+	if err == nil || !strings.HasSuffix(err.Error(), "clusterctl bundle build --kubernetes v1.37.4 --with "+release.AWS) {
 		t.Errorf("error %v", err)
 	}
 }

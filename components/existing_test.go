@@ -42,7 +42,7 @@ func TestAClusterThatExistsKeepsItsKeyFiles(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {}}
   controlPlane: {hosts: [{name: cp-1, address: 192.0.2.11}]}
   workers: [{name: default, hosts: [{name: w-1, address: 192.0.2.21}]}]

@@ -26,7 +26,7 @@ import (
 	"clusterctl/provision/static"
 )
 
-const newest = "v1.37.3"
+const newest = "v1.37.4"
 
 var (
 	noon    = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)

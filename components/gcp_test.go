@@ -22,7 +22,7 @@ import (
 
 func TestGCPControllerImageFollowsTheKubernetesVersion(t *testing.T) {
 	n := inCloud(t, gcpProvider+", cloudController: {}", inventory.Place{})[0]
-	for version, tag := range map[string]string{"v1.35.4": "v35.0.0", "v1.36.8": "v36.0.7", "v1.37.3": "v36.0.7", "v1.38.0-rc.0": "v37.0.1"} {
+	for version, tag := range map[string]string{"v1.35.4": "v35.0.0", "v1.36.8": "v36.0.7", "v1.37.4": "v36.0.7", "v1.38.0": "v37.0.1"} {
 		n.Spec.Spec.Kubernetes.Version = version
 		if !strings.Contains(yamls(t, n), "image: registry.k8s.io/cloud-provider-gcp/cloud-controller-manager:"+tag+"\n") {
 			t.Errorf("Kubernetes %s does not get %s", version, tag)

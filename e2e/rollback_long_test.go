@@ -17,7 +17,7 @@ func TestMinorRollbackKeepsTheData(t *testing.T) {
 	before := versions(t, c)
 	c.Edit(t, "\nspec:", "\nspec:"+emulate)
 	c.Edit(t, former, newer)
-	plan := c.CLI(t, "upgrade", "plan", c.Spec).Exits(t, 0).Says(t, harness.KubernetesVersion+" as v1.36", "The control plane emulates "+harness.FormerVersion)
+	plan := c.CLI(t, "upgrade", "plan", c.Spec).Exits(t, 0).Says(t, harness.KubernetesVersion+" as v1.37", "The control plane emulates "+harness.FormerVersion)
 	if strings.Contains(plan.Stdout, "restart etcd") || strings.Contains(plan.Stdout, "kubelet") {
 		t.Errorf("the plan changes more than the control plane:\n%s", plan.Stdout)
 	}
@@ -39,7 +39,7 @@ func emulates(t *testing.T, c *harness.Cluster, old string) {
 	t.Helper()
 	got, plane := versions(t, c), c.Name+"-cp-1"
 	for _, unit := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
-		want := plane + " " + unit + " " + harness.KubernetesVersion + " --emulated-version=1.36\n"
+		want := plane + " " + unit + " " + harness.KubernetesVersion + " --emulated-version=1.37\n"
 		if !strings.Contains(got, want) {
 			t.Errorf("it runs\n%s\nwithout %s", got, want)
 		}

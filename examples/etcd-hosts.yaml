@@ -10,7 +10,7 @@ metadata:
   name: large
 spec:
   kubernetes:
-    version: v1.37.3
+    version: v1.38.0
 
   provider:
     ssh: {}

@@ -6,7 +6,7 @@ metadata:
   name: prod-gcp
 spec:
   kubernetes:
-    version: v1.37.3
+    version: v1.38.0
 
   provider:
     gcp:

@@ -11,7 +11,7 @@ metadata:
   name: gcp
 spec:
   kubernetes:
-    version: v1.37.3
+    version: v1.38.0
 
   provider:
     gcp:

@@ -5,7 +5,7 @@ metadata:
   name: local-autoscaling
 spec:
   kubernetes:
-    version: v1.37.3
+    version: v1.38.0
   provider:
     local: {}
   controlPlane:

@@ -8,7 +8,7 @@ metadata:
   name: local-ha
 spec:
   kubernetes:
-    version: v1.37.3
+    version: v1.38.0
 
   provider:
     local: {}

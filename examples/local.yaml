@@ -12,7 +12,7 @@ metadata:
 spec:
   kubernetes:
     # Always x.y.z.
-    version: v1.37.3
+    version: v1.38.0
 
   provider:
     # No settings are needed; the hosts' addresses come from a /24 of 10.89.0.0/16.

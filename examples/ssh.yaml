@@ -11,7 +11,7 @@ metadata:
 spec:
   kubernetes:
     # Always x.y.z.
-    version: v1.37.3
+    version: v1.38.0
 
   provider:
     # Default SSH settings, which each host can override. Omitted settings come from

@@ -6,7 +6,7 @@ metadata:
   name: prod-vsphere
 spec:
   kubernetes:
-    version: v1.37.3
+    version: v1.38.0
 
   provider:
     vsphere:

@@ -133,7 +133,7 @@ func TestAnAPIServerServesUntilBalancersSendNobodyThere(t *testing.T) {
 		return string(text)
 	}
 	for name, c := range map[string]struct{ text, delay, stop string }{
-		"ssh":         {phasetest.SSHSpec("v1.37.3", 3, 0, ""), "2s", "30s"},
+		"ssh":         {phasetest.SSHSpec("v1.37.4", 3, 0, ""), "2s", "30s"},
 		"aws":         {read("aws.yaml"), "15s", "43s"},
 		"gcp":         {read("gcp.yaml"), "15s", "43s"},
 		"nobody else": {strings.Replace(read("aws.yaml"), "replicas: 3", "replicas: 1", 1), "2s", "30s"},

@@ -24,7 +24,7 @@ func TestCNIMigrationRemovesFlannelsCredentials(t *testing.T) {
 		for _, path := range ours {
 			facts[resource.NoFile{Host: "worker-1", Path: path}.Key()] = resource.Present("")
 		}
-		model := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, "  network: {cni: cilium}\n"), phasetest.NewSecrets(t))
+		model := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, "  network: {cni: cilium}\n"), phasetest.NewSecrets(t))
 		model = phasetest.Resolve(t, model, cluster.Snapshot{Facts: facts, Reports: map[string]observe.Report{"worker-1": {Recorded: c.recorded}}})
 		var got []string
 		for _, r := range model.Remnants {

@@ -15,7 +15,7 @@ func TestDualStackIsOnlyForNewClusters(t *testing.T) {
 		"spec.network.serviceCIDR cannot be changed":                                                            {ServiceCIDR: "10.96.0.0/16"},
 		"spec.network.nodeMaskIPv6 is 64, but the cluster uses 68":                                              {PodCIDR: pods, NodeMask: 24, NodeMaskIPv6: 68},
 	} {
-		c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
+		c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""), phasetest.NewSecrets(t))
 		n := &c.Spec.Spec.Network
 		n.PodCIDR, n.ServiceCIDR, n.NodeMaskIPv6, c.Live = pods, services, 64, live
 		if refused := cluster.Refusals(c); len(refused) != 1 || !strings.Contains(refused[0].Message, want) {

@@ -99,7 +99,7 @@ func etcdProgram(t *testing.T) string {
 // look returns a run's hands on a cluster of so many control planes, and what was seen.
 func (m *etcdHosts) look(planes int) (*engine.Env, resource.Facts) {
 	m.t.Helper()
-	s, inv := phasetest.Parse(m.t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
+	s, inv := phasetest.Parse(m.t, phasetest.SSHSpec("v1.37.4", 3, 0, ""))
 	inv.Hosts = inv.Hosts[:planes]
 	for i := range inv.Hosts {
 		inv.Hosts[i].Address = netip.AddrFrom4([4]byte{127, 0, m.network, byte(11 + i)})

@@ -30,7 +30,7 @@ const externalSpec = "  etcd: {external: {endpoints: ['https://etcd.example.com:
 
 // external is a cluster whose etcd others run.
 func external(t *testing.T) *cluster.Model {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, externalSpec), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, externalSpec), phasetest.NewSecrets(t))
 	c.Texts = components.Texts{{Path: "ca.pem"}: []byte("the authority"), {Path: "c.pem"}: []byte("the certificate"), {Path: "k.pem"}: []byte("a key that nobody sees")}
 	return c
 }
@@ -67,7 +67,7 @@ func TestNoHostRunsAnExternalEtcd(t *testing.T) {
 // TestNothingIsCopiedToAnExternalEtcd, nor from there.
 func TestNothingIsCopiedToAnExternalEtcd(t *testing.T) {
 	theirs := external(t)
-	ours := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
+	ours := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""), phasetest.NewSecrets(t))
 	for _, c := range []*cluster.Model{theirs, ours} {
 		if refused := cluster.Refusals(c); len(refused) > 0 {
 			t.Errorf("it stays where it is: refused %+v", refused)
@@ -139,7 +139,7 @@ func TestAShareOfAnEtcdBelongsToOneCluster(t *testing.T) {
 	} {
 		c.Running = nil
 		if s.runs {
-			c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
+			c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.4"}}
 		}
 		var got string
 		if refused := check.JudgeShare(c, s.share); refused != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestKubeletDirCannotChange(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""), phasetest.NewSecrets(t))
 	c.Before.Hosts = slices.Clone(c.Inventory.Hosts)
 	c.Before.Hosts[1].CustomKubeletDir = "/data/kubelet"
 	refused := cluster.Refusals(c)

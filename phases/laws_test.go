@@ -78,7 +78,7 @@ func TestWholePlanLeavesNothingToDo(t *testing.T) {
 }
 
 func TestPlanDoesNotChangeTheFacts(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""), phasetest.NewSecrets(t))
 	facts := phasetest.Installed(t, c)
 	before := maps.Clone(facts)
 	delete(facts, resource.Key{Host: "cp-1", Kind: resource.KindUnit, Name: "etcd.service"})
@@ -97,7 +97,7 @@ func TestCrashAfterAnyStepEndsInTheSamePlace(t *testing.T) {
 	secrets := phasetest.NewSecrets(t)
 	old := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.36.8", 3, 2, ""), secrets)
 	facts := phasetest.Installed(t, old)
-	crashEverywhere(t, "upgrade", phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets), facts)
+	crashEverywhere(t, "upgrade", phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, ""), secrets), facts)
 	changed := "  kubernetes: {apiServerArgs: {event-ttl: 2h}, kubeletArgs: {max-pods: '50'}}\n  network: {kubeProxy: iptables}\n"
 	crashEverywhere(t, "change", phasetest.ClusterOf(t, phasetest.SSHSpec("v1.36.8", 3, 2, changed), secrets), facts)
 }
@@ -135,8 +135,8 @@ func crashEverywhere(t *testing.T, name string, c *cluster.Model, have resource.
 // TestCrashBetweenWriteAndRestartKeepsTheRestart is the case that hooks on change get wrong.
 func TestCrashBetweenWriteAndRestartKeepsTheRestart(t *testing.T) {
 	secrets := phasetest.NewSecrets(t)
-	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 0, ""), secrets))
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 0, "  kubernetes: {podSecurity: restricted}\n"), secrets)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 0, ""), secrets))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 0, "  kubernetes: {podSecurity: restricted}\n"), secrets)
 	steps := phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), facts))
 	if len(steps) != 2 || steps[0].Key.Kind != resource.KindFile || steps[1].Verb != plan.Restart {
 		t.Fatalf("want a file and a restart, got %v", describe(steps))

@@ -23,7 +23,7 @@ import (
 // gets no new ones.
 func TestPodsLeaveAHostThatTheirLikesCanTake(t *testing.T) {
 	for _, open := range []bool{true, false} {
-		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
+		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 3, 0, ""))
 		s.Spec.ControlPlane.Schedulable = &open
 		before := inv.Hosts
 		inv.Hosts = inv.Hosts[:1]
@@ -41,7 +41,7 @@ func TestPodsLeaveAHostThatTheirLikesCanTake(t *testing.T) {
 
 // TestWhoIsAtTheAddressOfAHostThatLeaves: a machine that does not say which host it is may be one that stays.
 func TestWhoIsAtTheAddressOfAHostThatLeaves(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 0, ""), phasetest.NewSecrets(t))
 	stays := c.Inventory.Hosts[1]
 	leaves := stays
 	leaves.Name = "cp-9"
@@ -77,7 +77,7 @@ func TestAFormerControlPlaneIsEmptiedBeforeItIsAWorker(t *testing.T) {
 		{resource.Present(""), true, "delete :no-pods:worker-2", "delete worker-2:vacant:host"},
 		{resource.Present(""), false, "delete worker-2:vacant:host", "create worker-2:record:" + resource.RecordPath},
 	} {
-		value := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 2, ""), phasetest.NewSecrets(t))
+		value := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 2, ""), phasetest.NewSecrets(t))
 		facts := phasetest.Installed(t, value)
 		facts[key.Key()] = c.key
 		facts[resource.Node{Host: "worker-2"}.Key()] = resource.Fact{Exists: c.ready, Digest: "old"}
@@ -134,7 +134,7 @@ func TestANodeOfARemovedHostIsEvacuatedWhileThereIsAnotherWorker(t *testing.T) {
 }
 
 func TestDrainNeedsNoLoginAndCountsStandbyHosts(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 2, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 2, ""), phasetest.NewSecrets(t))
 	h, _ := c.Inventory.Get("worker-1")
 	c.Replace = cluster.Replacement{Host: h.Name, CanDeleteMachine: true, Failed: true}
 	for _, ready := range []bool{true, false} {

@@ -20,9 +20,9 @@ import (
 // A run may be cut off after a kubelet's first start and before its stamp. The next one restarts the
 // kubelet, and must not wait for a node that cannot be Ready before the pod network has its configuration.
 func TestRestartBeforeThePodNetworkIsThereWaitsForNoReadyNode(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""), phasetest.NewSecrets(t))
 	conflist := resource.Key{Host: "worker-1", Kind: resource.KindFile, Name: flannel.ConflistPath}
-	reports := phasetest.ReportsOf(cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}})
+	reports := phasetest.ReportsOf(cluster.Versions{"worker-1": {"kubelet": "v1.37.4"}})
 	worker, _ := c.Inventory.Get("worker-1")
 	for _, there := range []bool{false, true} {
 		c = phasetest.Resolve(t, c, cluster.Snapshot{Reports: reports, Facts: resource.Facts{conflist: {Exists: there}}})
@@ -49,8 +49,8 @@ func TestRestartBeforeThePodNetworkIsThereWaitsForNoReadyNode(t *testing.T) {
 // registers. The first one is begun before, and waits beside.
 func TestFlannelIsRestartedBehindTheKubeletAndBegunBeforeIt(t *testing.T) {
 	secrets := phasetest.NewSecrets(t)
-	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), secrets))
-	changed := phasetest.SSHSpec("v1.37.3", 1, 1, "  network: {kubeProxy: iptables}\n") // concerns both
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""), secrets))
+	changed := phasetest.SSHSpec("v1.37.4", 1, 1, "  network: {kubeProxy: iptables}\n") // concerns both
 	for _, runs := range []bool{false, true} {
 		c := phasetest.ClusterOf(t, changed, secrets)
 		have := resource.Facts{}

@@ -21,7 +21,7 @@ func TestOptionalComponentsRemoveWhatTheyInstall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ssh := phasetest.SSHSpec("v1.37.3", 3, 1, "")
+	ssh := phasetest.SSHSpec("v1.37.4", 3, 1, "")
 	cases := map[string]struct {
 		text   string
 		toggle func(s *spec.Cluster, on bool)

@@ -12,7 +12,7 @@ import (
 )
 
 func TestCNIConfigPrecedesTheKubeletOnlyBesideAnotherNetwork(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 2, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 2, ""), phasetest.NewSecrets(t))
 	reports := phasetest.ReportsOf(cluster.Versions{"worker-1": {}, "worker-2": {}})
 	withPodman := reports["worker-1"]
 	withPodman.CNIConfigs = []observe.CNIConfig{{Path: "/etc/cni/net.d/87-podman-bridge.conflist"}}

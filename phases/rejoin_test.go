@@ -17,7 +17,7 @@ import (
 )
 
 func TestStartGuardIsAddedWithoutARestart(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 0, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 0, ""), phasetest.NewSecrets(t))
 	facts := phasetest.Installed(t, c)
 	delete(facts, resource.Key{Host: "cp-1", Kind: resource.KindFile, Name: "/etc/systemd/system/etcd.service.d/require-data.conf"})
 	if steps := phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), facts)); len(steps) != 1 || steps[0].Verb != plan.Create {

@@ -23,7 +23,7 @@ import (
 // TestAChangeRestartsExactlyWhatReadsIt says for each change of the spec which units restart
 // where. Nothing else restarts, and nothing starts.
 func TestAChangeRestartsExactlyWhatReadsIt(t *testing.T) {
-	const version = "v1.37.3"
+	const version = "v1.37.4"
 	for _, c := range []struct {
 		name, lines string
 		version     string
@@ -61,7 +61,7 @@ func TestAChangeRestartsExactlyWhatReadsIt(t *testing.T) {
 
 // TestANewCertificateRestartsNothing: programs read it again. It goes to one member of etcd after the other.
 func TestANewCertificateRestartsNothing(t *testing.T) {
-	text := phasetest.SSHSpec("v1.37.3", 3, 2, "")
+	text := phasetest.SSHSpec("v1.37.4", 3, 2, "")
 	secrets := phasetest.NewSecrets(t)
 	facts := phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets))
 	renewed := secrets.Clone()
@@ -95,7 +95,7 @@ func TestANewCertificateRestartsNothing(t *testing.T) {
 
 // TestWhatHostsHaveRenewedByThemselvesIsAsItShouldBe, or is brought to those that have not, and nothing restarts.
 func TestWhatHostsHaveRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
-	text := phasetest.SSHSpec("v1.37.3", 3, 2, "")
+	text := phasetest.SSHSpec("v1.37.4", 3, 2, "")
 	secrets := phasetest.NewSecrets(t)
 	facts := phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets))
 	later := phasetest.Noon.AddDate(0, 9, 0)
@@ -118,7 +118,7 @@ func TestWhatHostsHaveRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
 
 // TestACertificateOfAnotherAuthorityRestartsWhoSignsWithIt alone: others read theirs again.
 func TestACertificateOfAnotherAuthorityRestartsWhoSignsWithIt(t *testing.T) {
-	text := phasetest.SSHSpec("v1.37.3", 3, 2, "")
+	text := phasetest.SSHSpec("v1.37.4", 3, 2, "")
 	secrets := phasetest.NewSecrets(t)
 	if err := secrets.Introduce(pki.Material(pki.ClusterCA), "", phasetest.Noon, rand.Reader); err != nil {
 		t.Fatal(err)
@@ -134,10 +134,10 @@ func TestACertificateOfAnotherAuthorityRestartsWhoSignsWithIt(t *testing.T) {
 // TestWhatAUnitReadsChangesInItsOwnBatch: what a batch replaces goes back with it, so nothing that a restarted unit
 // reads may be written earlier: keys, certificates and the encryption of Secrets least of all.
 func TestWhatAUnitReadsChangesInItsOwnBatch(t *testing.T) {
-	text := phasetest.SSHSpec("v1.37.3", 3, 2, "  kubernetes: {encryption: none}\n")
+	text := phasetest.SSHSpec("v1.37.4", 3, 2, "  kubernetes: {encryption: none}\n")
 	secrets := phasetest.NewSecrets(t)
 	facts := phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets))
-	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, "  kubernetes: {controllerManagerArgs: {v: '2'}, schedulerArgs: {v: '2'}, kubeletArgs: {max-pods: '50'}, kubeProxyArgs: {v: '2'}}\n"), secrets), phases.Up(), facts)
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, "  kubernetes: {controllerManagerArgs: {v: '2'}, schedulerArgs: {v: '2'}, kubeletArgs: {max-pods: '50'}, kubeProxyArgs: {v: '2'}}\n"), secrets), phases.Up(), facts)
 	written := map[resource.Key]int{} // batch
 	seen := 0
 	for i, b := range phasetest.BatchesOf(planned) {
@@ -166,8 +166,8 @@ func TestWhatAUnitReadsChangesInItsOwnBatch(t *testing.T) {
 
 func TestANewNameInTheSpecRestartsTheAPIServersOnce(t *testing.T) {
 	secrets := phasetest.NewSecrets(t)
-	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets))
-	text := strings.Replace(phasetest.SSHSpec("v1.37.3", 3, 2, "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n"), "controlPlane:\n", "controlPlane:\n    certSANs: [api.example.test]\n", 1)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, ""), secrets))
+	text := strings.Replace(phasetest.SSHSpec("v1.37.4", 3, 2, "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n"), "controlPlane:\n", "controlPlane:\n    certSANs: [api.example.test]\n", 1)
 	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, text, secrets), phases.Up(), facts)
 	checkRestarts(t, planned, map[string][]string{"kube-apiserver": phasetest.Planes, "clusterctl-renewal.timer": phasetest.Planes})
 	checkBatches(t, planned, 1)
@@ -175,8 +175,8 @@ func TestANewNameInTheSpecRestartsTheAPIServersOnce(t *testing.T) {
 
 func TestAnotherWorkerRestartsNobody(t *testing.T) {
 	secrets := phasetest.NewSecrets(t)
-	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets))
-	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 3, ""), secrets), phases.Up(), facts)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, ""), secrets))
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 3, ""), secrets), phases.Up(), facts)
 	for _, s := range phasetest.StepsOf(planned) {
 		admits := s.Key.Name == linux.TunnelRulesPath || s.Key.Name == linux.TunnelFilterName
 		if !admits && s.Key.Host != "worker-3" && s.Key != (resource.Key{Kind: resource.KindNode, Name: "worker-3"}) {
@@ -187,8 +187,8 @@ func TestAnotherWorkerRestartsNobody(t *testing.T) {
 
 func TestWorkersRestartATenthAtATime(t *testing.T) {
 	secrets := phasetest.NewSecrets(t)
-	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 25, ""), secrets))
-	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 25, "  kubernetes: {kubeletArgs: {max-pods: '50'}}\n"), secrets), phases.Up(), facts)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 25, ""), secrets))
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 25, "  kubernetes: {kubeletArgs: {max-pods: '50'}}\n"), secrets), phases.Up(), facts)
 	checkBatches(t, planned, 2)
 	var sizes []int
 	for _, b := range phasetest.BatchesOf(planned) {
@@ -203,12 +203,12 @@ func TestWorkersRestartATenthAtATime(t *testing.T) {
 // that a restart never takes the second of three.
 func TestWhatIsDownStartsBeforeAnythingIsRestarted(t *testing.T) {
 	secrets := phasetest.NewSecrets(t)
-	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets))
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, ""), secrets))
 	down := resource.Key{Host: "cp-3", Kind: resource.KindUnit, Name: "kube-apiserver.service"}
 	fact := facts[down]
 	fact.Active = false
 	facts[down] = fact
-	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n"), secrets), phases.Up(), facts)
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n"), secrets), phases.Up(), facts)
 	var order []string
 	for _, s := range phasetest.StepsOf(planned) {
 		if s.Key.Kind == resource.KindUnit {
@@ -272,7 +272,7 @@ func checkBatches(t *testing.T, planned []engine.Planned, most int) {
 
 // TestAKubeletIsRestartedWhereItsNodeWasDeleted: by hand, or with the data of an older backup. Only its start makes one.
 func TestAKubeletIsRestartedWhereItsNodeWasDeleted(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 2, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 2, ""), phasetest.NewSecrets(t))
 	facts := resource.Facts{}
 	for s := range engine.Each(phasetest.PlanOf(t, c, phases.Up(), nil)) {
 		plan.Model(facts, s)

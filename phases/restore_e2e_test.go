@@ -216,7 +216,7 @@ func (m *etcdHosts) backUp(t *testing.T) (*state.Dir, cluster.Backup) {
 // after so many steps; 0: not at all.
 func (m *etcdHosts) restore(dir *state.Dir, b cluster.Backup, first, cut int) error {
 	m.t.Helper()
-	s, inv := phasetest.Parse(m.t, phasetest.SSHSpec("v1.37.3", len(m.founded.EtcdMembers), 0, ""))
+	s, inv := phasetest.Parse(m.t, phasetest.SSHSpec("v1.37.4", len(m.founded.EtcdMembers), 0, ""))
 	for i := range inv.Hosts {
 		inv.Hosts[i].Name = fmt.Sprintf("cp-%d", first+i)
 		inv.Hosts[i].Address = netip.AddrFrom4([4]byte{127, 0, m.network, byte(10 + first + i)})

@@ -28,7 +28,7 @@ import (
 // restoring is a cluster of three control planes that runs and gets the data of a backup.
 func restoring(t *testing.T) (*cluster.Model, resource.Facts) {
 	t.Helper()
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 1, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 1, ""), phasetest.NewSecrets(t))
 	facts := resource.Facts{}
 	for _, p := range phasetest.PlanOf(t, c, phases.Up(), nil) {
 		for s := range engine.Each([]engine.Planned{p}) {
@@ -99,7 +99,7 @@ func TestRunbooksProbeEverythingThatTheyPlan(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Running = cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.3"}}
+		c.Running = cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.4"}}
 		after, err := engine.Wants(c, runbook)
 		if err != nil {
 			t.Fatal(err)
@@ -117,7 +117,7 @@ func TestRunbooksProbeEverythingThatTheyPlan(t *testing.T) {
 func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 	for name, other := range map[string]*observe.Report{"": nil, "cp-2": {Evidence: observe.Evidence{EtcdClusterID: "5a"}}, "cp-3": {}} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
+		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 3, 0, ""))
 		var p inputs.Prepared
 		var ids []state.Identity
 		prepare := func(b *cluster.Backup) {
@@ -160,7 +160,7 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 // TestALaterRestoreContinuesAboveAnEarlierOne, whichever backup it takes; one that is continued keeps its own place.
 func TestALaterRestoreContinuesAboveAnEarlierOne(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 3, 0, ""))
 	restore := func(sha string, begun time.Time) int64 {
 		backup := &cluster.Backup{SHA256: sha, Begun: begun}
 		p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader, Backup: backup})

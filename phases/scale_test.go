@@ -35,7 +35,7 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 		"  network: {cni: none}\n":       flannel + " && rm -f /etc/cni/net.d/10-flannel.conflist && reboot",
 		"  network: {cni: none, kubeProxy: none}\n": flannel + " kube-proxy && rm -f /etc/cni/net.d/10-flannel.conflist && reboot",
 	} {
-		c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, lines), phasetest.NewSecrets(t))
+		c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, lines), phasetest.NewSecrets(t))
 		if refused := cluster.Refusals(c); len(refused) != 0 {
 			t.Errorf("%q is refused where nothing runs: %+v", lines, refused)
 		}
@@ -60,7 +60,7 @@ func TestWhatPodsHaveOfTheNetworkStays(t *testing.T) {
 		"revert to spec.network.clusterDomain: k8s.internal": func(c *cluster.Model) { c.Live.ClusterDomain = "k8s.internal" },
 		"revert to spec.network.nodeMask: 25":                func(c *cluster.Model) { c.Live.NodeMask = 25 },
 	} {
-		c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
+		c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""), phasetest.NewSecrets(t))
 		network := c.Spec.Spec.Network
 		c.Live.ServiceCIDR, c.Live.PodCIDR, c.Live.ClusterDomain, c.Live.NodeMask = network.ServiceCIDR, network.PodCIDR, network.ClusterDomain, network.NodeMask-1
 		edit(c)

@@ -18,7 +18,7 @@ func TestEveryImageIsInTheBundle(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {local: {}}
   controlPlane: {replicas: 1}
   addons: {storage: local-path, ingress: traefik, loadBalancer: {addresses: [192.0.2.9]}, dns: {cache: node}}

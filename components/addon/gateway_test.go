@@ -17,12 +17,12 @@ var update = flag.Bool("update", false, "write generated files again")
 // TestGatewayAPIIsThatOfItsController: the definitions are those of the module that traefik is built with.
 func TestGatewayAPIIsThatOfItsController(t *testing.T) {
 	cmd := exec.Command("go", "mod", "download", "-json", "sigs.k8s.io/gateway-api")
-	cmd.Dir = "../traefik/build/3.7"
+	cmd.Dir = "../traefik/build/3.8"
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	cmd = exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/gateway-api")
-	cmd.Dir = "../traefik/build/3.7"
+	cmd.Dir = "../traefik/build/3.8"
 	dir, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)

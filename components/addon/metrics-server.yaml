@@ -122,7 +122,7 @@ spec:
         effect: NoSchedule
       containers:
       - name: metrics-server
-        image: registry.k8s.io/metrics-server/metrics-server:v0.8.1
+        image: registry.k8s.io/metrics-server/metrics-server:v0.9.2
         imagePullPolicy: IfNotPresent
         args:
         - --cert-dir=/tmp

@@ -55,7 +55,7 @@ func TestAddonInstallOrder(t *testing.T) {
 			for i, chart := range addons.Charts {
 				addons.Charts[i].Chart, addons.Charts[i].Namespace = "./"+chart.Name, "default"
 			}
-			own, err := Own(t.Context(), s, source.Reader{Dir: dir, Kubernetes: "v1.37.3"}, nil)
+			own, err := Own(t.Context(), s, source.Reader{Dir: dir, Kubernetes: "v1.37.4"}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

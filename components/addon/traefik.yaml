@@ -16,6 +16,9 @@ rules:
 - apiGroups: [discovery.k8s.io]
   resources: [endpointslices]
   verbs: [list, watch]
+- apiGroups: [certificates.k8s.io]
+  resources: [clustertrustbundles]
+  verbs: [list, watch]
 - apiGroups: [networking.k8s.io]
   resources: [ingresses, ingressclasses]
   verbs: [get, list, watch]
@@ -23,10 +26,10 @@ rules:
   resources: [ingresses/status]
   verbs: [update]
 - apiGroups: [gateway.networking.k8s.io]
-  resources: [gatewayclasses, gateways, httproutes, grpcroutes, tlsroutes, referencegrants, backendtlspolicies]
+  resources: [gatewayclasses, gateways, httproutes, grpcroutes, tcproutes, tlsroutes, referencegrants, backendtlspolicies, listenersets]
   verbs: [get, list, watch]
 - apiGroups: [gateway.networking.k8s.io]
-  resources: [gatewayclasses/status, gateways/status, httproutes/status, grpcroutes/status, tlsroutes/status, backendtlspolicies/status]
+  resources: [gatewayclasses/status, gateways/status, httproutes/status, grpcroutes/status, tcproutes/status, tlsroutes/status, backendtlspolicies/status, listenersets/status]
   verbs: [update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -76,7 +79,7 @@ spec:
         - {name: net.ipv4.ip_unprivileged_port_start, value: "0"}
       containers:
       - name: traefik
-        image: docker.io/library/traefik:v3.7.13
+        image: docker.io/library/traefik:v3.8.3
         imagePullPolicy: IfNotPresent
         args:
         - --entrypoints.web.address=:80

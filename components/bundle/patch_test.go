@@ -35,7 +35,7 @@ func TestPatchLookUp(t *testing.T) {
 	tools, err := findToolchain(t.Context(), "linux", runtime.GOARCH)
 	check(t, err)
 	lookUp := func(version string) (upstream, error) {
-		return tools.lookUpPatch(t.Context(), patch{"Kubernetes", release.KubernetesModule, version, "v1.37.3"})
+		return tools.lookUpPatch(t.Context(), patch{"Kubernetes", release.KubernetesModule, version, "v1.37.4"})
 	}
 	if found, err := lookUp("v1.37.50"); err != nil || found.Time != "2027-01-02T03:04:05Z" {
 		t.Errorf("found %+v, error %v", found, err)
@@ -43,9 +43,9 @@ func TestPatchLookUp(t *testing.T) {
 	_, err = lookUp("v1.37.51")
 	wantError(t, err, "Kubernetes v1.37.51 requires Go 1.99.0 or later")
 	_, err = lookUp("v1.37.52")
-	wantError(t, err, "does not exist", "; choose a published patch release, such as v1.37.3")
+	wantError(t, err, "does not exist", "; choose a published patch release, such as v1.37.4")
 	_, err = CheckBuild(t.Context(), Options{Root: "../..", Dir: t.TempDir(), Kubernetes: "v1.37.50", OS: "linux", Arch: runtime.GOARCH})
-	wantError(t, err, "; enable the database (check GOSUMDB, GONOSUMDB and GOPRIVATE), or use Kubernetes v1.37.3, whose checksums are built in")
+	wantError(t, err, "; enable the database (check GOSUMDB, GONOSUMDB and GOPRIVATE), or use Kubernetes v1.37.4, whose checksums are built in")
 }
 
 func TestRewriteFollowsThePatchsStagingModulesAndPins(t *testing.T) {

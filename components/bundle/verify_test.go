@@ -73,12 +73,12 @@ func check(t *testing.T, err error) {
 }
 
 func TestOpenOfAMissingBundleSaysHowToBuildIt(t *testing.T) {
-	_, err := Open(t.TempDir(), "1.37.3", "linux", "arm64")
+	_, err := Open(t.TempDir(), "1.37.4", "linux", "arm64")
 	missing, ok := errors.AsType[*NotBuiltError](err)
-	if !ok || missing.Kubernetes != "v1.37.3" {
+	if !ok || missing.Kubernetes != "v1.37.4" {
 		t.Fatalf("error %#v", err)
 	}
-	if want := "clusterctl bundle build --kubernetes v1.37.3 --arch arm64"; !strings.Contains(err.Error(), "; import one: clusterctl bundle import FILE --key KEY; or build it: "+want) {
+	if want := "clusterctl bundle build --kubernetes v1.37.4 --arch arm64"; !strings.Contains(err.Error(), "; import one: clusterctl bundle import FILE --key KEY; or build it: "+want) {
 		t.Errorf("error %q does not say %q", err, want)
 	}
 }

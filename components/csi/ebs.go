@@ -19,7 +19,7 @@ const ebsName = "ebs.csi.aws.com"
 // ebs is aws-ebs-csi-driver. The control-plane role may modify only volumes with the cluster's tag.
 func ebs(c *spec.Cluster, texts components.Texts) driver {
 	const sidecars = "public.ecr.aws/csi-components/"
-	image := "public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:" + cmp.Or(c.Spec.Addons.CloudStorage.DriverVersion, "v1.64.0")
+	image := "public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:" + cmp.Or(c.Spec.Addons.CloudStorage.DriverVersion, "v1.69.0")
 	a, caPath := c.Spec.Provider.AWS, ""
 	env := []corev1.EnvVar{{Name: "AWS_REGION", Value: a.Region}}
 	for _, e := range a.CloudController.Endpoints {
@@ -31,9 +31,9 @@ func ebs(c *spec.Cluster, texts components.Texts) driver {
 	d := driver{
 		name: ebsName, prefix: "csi-ebs", namespace: metav1.NamespaceSystem, fsGroup: storagev1.FileFSGroupPolicy,
 		class: c.VolumeType(), parameters: map[string]string{"type": c.VolumeType(), "encrypted": "true"},
-		provisioner: sidecars + "csi-provisioner:v6.3.0-eksbuild.4", attacher: sidecars + "csi-attacher:v4.12.0-eksbuild.5",
-		resizer: sidecars + "csi-resizer:v2.2.1-eksbuild.3", registrar: sidecars + "csi-node-driver-registrar:v2.17.0-eksbuild.5",
-		livenessProbe: sidecars + "livenessprobe:v2.19.0-eksbuild.5",
+		provisioner: sidecars + "csi-provisioner:v6.4.0-eksbuild.6", attacher: sidecars + "csi-attacher:v4.13.0-eksbuild.6",
+		resizer: sidecars + "csi-resizer:v2.3.0-eksbuild.6", registrar: sidecars + "csi-node-driver-registrar:v2.18.0-eksbuild.6",
+		livenessProbe: sidecars + "livenessprobe:v2.20.0-eksbuild.6",
 		timeout:       "6m", instanceRole: true,
 		controller: []corev1.Container{{
 			Name: "driver", Image: image, Env: env,

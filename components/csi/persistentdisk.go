@@ -23,7 +23,7 @@ const (
 
 // persistentDisk is gcp-compute-persistent-disk-csi-driver. Compute Engine encrypts every disk.
 func persistentDisk(c *spec.Cluster) driver {
-	image := "registry.k8s.io/cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver:" + cmp.Or(c.Spec.Addons.CloudStorage.DriverVersion, "v1.26.0")
+	image := "registry.k8s.io/cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver:" + cmp.Or(c.Spec.Addons.CloudStorage.DriverVersion, "v1.26.6")
 	labels, _ := VolumeTags(c)
 	return driver{
 		name: persistentDiskName, prefix: persistentDiskPrefix, namespace: metav1.NamespaceSystem, fsGroup: storagev1.ReadWriteOnceWithFSTypeFSGroupPolicy,

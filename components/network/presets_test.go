@@ -21,7 +21,7 @@ func presetValues(t *testing.T, provider, network string) (Values, error) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {local: {}}
   controlPlane: {replicas: 1}
   network: {`+network+`}

@@ -11,10 +11,10 @@ import "slices"
 const (
 	PauseImage           = "registry.k8s.io/pause:1.0.0"
 	CoreDNSImage         = "registry.k8s.io/coredns/coredns:v1.15.0"
-	MetricsServerImage   = "registry.k8s.io/metrics-server/metrics-server:v0.8.1"
+	MetricsServerImage   = "registry.k8s.io/metrics-server/metrics-server:v0.9.2"
 	LocalPathImage       = "docker.io/rancher/local-path-provisioner:v0.0.37"
 	VolumeDirectoryImage = "clusterctl.local/volume-directory:v0.0.37"
-	TraefikImage         = "docker.io/library/traefik:v3.7.13"
+	TraefikImage         = "docker.io/library/traefik:v3.8.3"
 )
 
 // Kind is what an artifact is on a host.

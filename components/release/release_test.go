@@ -10,11 +10,11 @@ import (
 
 func TestForKnowsEverySupportedVersion(t *testing.T) {
 	want := map[string]string{ // Kubernetes to etcd
-		"v1.38.0-rc.0": "v3.7.5",
-		"v1.37.3":      "v3.7.5",
+		"v1.38.0": "v3.7.5",
+		"v1.37.4":      "v3.7.5",
 		"v1.36.8":      "v3.6.18",
 		"v1.35.12":     "v3.6.18",
-		"v1.34.4":      "v3.6.18",
+		"v1.34.5":      "v3.6.18",
 	}
 	if len(Pinned()) != len(want) {
 		t.Errorf("Pinned() = %v", Pinned())
@@ -28,7 +28,7 @@ func TestForKnowsEverySupportedVersion(t *testing.T) {
 			t.Errorf("For(%q) = Kubernetes %s, etcd %s", version, r.Kubernetes, r.Version("etcd"))
 		}
 		for component, version := range map[string]string{
-			"containerd": "v2.4.3", "runc": "v1.5.4", "cni": "v1.10.0", "flannel": "v0.28.11", "flannel-cni": "v0.9.1", "coredns": "v1.15.0",
+			"containerd": "v2.4.4", "runc": "v1.6.1", "cni": "v1.10.0", "flannel": "v0.29.0", "flannel-cni": "v0.9.1", "coredns": "v1.15.0",
 		} {
 			if got := r.Version(component); got != version {
 				t.Errorf("%s beside %s: %s, want %s", component, r.Kubernetes, got, version)
@@ -40,7 +40,7 @@ func TestForKnowsEverySupportedVersion(t *testing.T) {
 func TestUnknownVersionNamesTheSupportedOnes(t *testing.T) {
 	for _, version := range []string{"", "v1.37", "v1.33.1", "v1.99.0", "v1.37.01", "v1.37.1.2", "v1.37.1+x", "latest", "vv1.37.2"} {
 		_, err := For(version)
-		if err == nil || !strings.Contains(err.Error(), "v1.37.3, v1.36.8") {
+		if err == nil || !strings.Contains(err.Error(), "v1.37.4, v1.36.8") {
 			t.Errorf("For(%q): error %v", version, err)
 		}
 	}
@@ -55,7 +55,7 @@ func TestTheArchitectureOfAMachineComesFirst(t *testing.T) {
 }
 
 func TestEveryPatchOfASupportedMinorHasARelease(t *testing.T) {
-	for version, pinned := range map[string]string{"v1.38.0": "v1.38.0-rc.0", "v1.34.11": "v1.34.4", "v1.37.0": "v1.37.3", "v1.37.0-rc.1": "v1.37.3", "v1.36.99": "v1.36.8", "v1.35.0": "v1.35.12"} {
+	for version, pinned := range map[string]string{"v1.38.0": "v1.38.0", "v1.34.11": "v1.34.5", "v1.37.0": "v1.37.4", "v1.37.0-rc.1": "v1.37.4", "v1.36.99": "v1.36.8", "v1.35.0": "v1.35.12"} {
 		r, err := For(version)
 		if err != nil || r.Pinned != pinned || r.Version("kubernetes") != version || r.Version("conformance") != version || Tested(version) {
 			t.Errorf("%s: pinned %s, Kubernetes %s, tested %v, error %v", version, r.Pinned, r.Version("kubernetes"), Tested(version), err)
@@ -64,7 +64,7 @@ func TestEveryPatchOfASupportedMinorHasARelease(t *testing.T) {
 }
 
 func TestAnUnsupportedMinorIsDescribedByTheClosestOne(t *testing.T) {
-	for version, pinned := range map[string]string{"v1.30.2": "v1.34.4", "v1.99.0": "v1.38.0-rc.0"} {
+	for version, pinned := range map[string]string{"v1.30.2": "v1.34.5", "v1.99.0": "v1.38.0"} {
 		if r, err := Nearest(version); err != nil || r.Pinned != pinned || r.Version("kubernetes") != version {
 			t.Errorf("%s: pinned %s, error %v", version, r.Pinned, err)
 		}

@@ -72,7 +72,7 @@ func awsCloud(version string) Component {
 }
 
 func containerd() Component {
-	const version, module = "v2.4.3", "github.com/containerd/containerd/v2"
+	const version, module = "v2.4.4", "github.com/containerd/containerd/v2"
 	stamps := []Stamp{{module + "/version.Version", version}, {module + "/version.Package", module}}
 	return Component{Name: "containerd", Module: module, Version: version, Dir: "components/containerd/build/2.4", Artifacts: []Artifact{
 		{Name: "containerd", Kind: Binary, Package: ".", Links: []string{"containerd", "ctr"}, Stamps: stamps, Checks: []Check{
@@ -88,8 +88,8 @@ func containerd() Component {
 // runc takes its version from a file of its module. See libseccomp(3) for why
 // it needs C; netgo and osusergo keep the rest of libc out of a static program.
 func runc() Component {
-	const version = "v1.5.4"
-	return Component{Name: "runc", Module: "github.com/opencontainers/runc", Version: version, Dir: "components/runc/build/1.5", Artifacts: []Artifact{
+	const version = "v1.6.1"
+	return Component{Name: "runc", Module: "github.com/opencontainers/runc", Version: version, Dir: "components/runc/build/1.6", Artifacts: []Artifact{
 		{Name: "runc", Kind: Binary, Package: "github.com/opencontainers/runc", Links: []string{"runc"}, Cgo: "libseccomp", Tags: []string{"seccomp", "netgo", "osusergo"}, Checks: []Check{
 			{Args: []string{"runc", "--version"}, Pattern: `^runc version (\S+)`, Want: strings.TrimPrefix(version, "v")},
 			{Args: []string{"runc", "--version"}, Pattern: `(?m)^(libseccomp): `, Want: "libseccomp"},
@@ -123,8 +123,8 @@ func cniPlugin(module, path, version string) Artifact {
 
 // flannel's daemon runs as a unit of the host, so it is a program and no image.
 func flannel() Component {
-	const version = "v0.28.11"
-	return Component{Name: "flannel", Module: "github.com/flannel-io/flannel", Version: version, Dir: "components/flannel/build/0.28", Artifacts: []Artifact{
+	const version = "v0.29.0"
+	return Component{Name: "flannel", Module: "github.com/flannel-io/flannel", Version: version, Dir: "components/flannel/build/0.29", Artifacts: []Artifact{
 		{Name: "flanneld", Kind: Binary, Package: ".", Links: []string{"flanneld"},
 			Stamps: []Stamp{{"github.com/flannel-io/flannel/pkg/version.Version", version}},
 			Checks: []Check{{Args: []string{"flanneld", "--version"}, Pattern: `^(\S+)\n$`, Want: version}}},
@@ -134,8 +134,8 @@ func flannel() Component {
 // crictl follows Kubernetes' minor versions and is a tool for people: one
 // version serves all of ours.
 func crictl() Component {
-	const version = "v1.37.0"
-	return Component{Name: "crictl", Module: "sigs.k8s.io/cri-tools", Version: version, Dir: "components/crictl/build/1.37", Artifacts: []Artifact{
+	const version = "v1.38.0"
+	return Component{Name: "crictl", Module: "sigs.k8s.io/cri-tools", Version: version, Dir: "components/crictl/build/1.38", Artifacts: []Artifact{
 		{Name: "crictl", Kind: Binary, Package: "sigs.k8s.io/cri-tools/cmd/crictl", Links: []string{"crictl"},
 			Stamps: []Stamp{{"sigs.k8s.io/cri-tools/pkg/version.Version", version}},
 			Checks: []Check{{Args: []string{"crictl", "--version"}, Pattern: `^crictl version (\S+)`, Want: version}}},
@@ -163,12 +163,10 @@ func pause() Component {
 	}}
 }
 
-// metricsServer is v0.8.1 and no later one: with it every module beside has the version that Kubernetes' own build has, so
-// it is compiled in seconds. v0.9.0 needs others, and minutes for the same program.
 func metricsServer() Component {
-	const version = "v0.8.1"
-	return Component{Name: "metrics-server", Module: "sigs.k8s.io/metrics-server", Version: version, Dir: "components/metricsserver/build/0.8", Artifacts: []Artifact{
-		{Name: "metrics-server-image", Kind: Image, Package: ".",
+	const version = "v0.9.2"
+	return Component{Name: "metrics-server", Module: "sigs.k8s.io/metrics-server", Version: version, Dir: "components/metricsserver/build/0.9", Artifacts: []Artifact{
+		{Name: "metrics-server-image", Kind: Image, Package: "sigs.k8s.io/metrics-server/cmd/metrics-server",
 			Stamps: []Stamp{{"k8s.io/client-go/pkg/version.gitVersion", version}},
 			Checks: []Check{{Args: []string{"metrics-server", "--version"}, Pattern: `^(\S+)\n?$`, Want: version}},
 			Image:  ImageSpec{Reference: MetricsServerImage, Entrypoint: "/metrics-server", User: "65535:65535"}},
@@ -191,8 +189,8 @@ func localPath() Component {
 }
 
 func traefik() Component {
-	const version, module = "v3.7.13", "github.com/traefik/traefik/v3"
-	return Component{Name: "traefik", Module: module, Version: version, Part: Ingress, Dir: "components/traefik/build/3.7", Artifacts: []Artifact{
+	const version, module = "v3.8.3", "github.com/traefik/traefik/v3"
+	return Component{Name: "traefik", Module: module, Version: version, Part: Ingress, Dir: "components/traefik/build/3.8", Artifacts: []Artifact{
 		{Name: "traefik-image", Kind: Image, Package: module + "/cmd/traefik",
 			Stamps: []Stamp{{module + "/pkg/version.Version", version}},
 			Checks: []Check{{Args: []string{"traefik", "version"}, Pattern: `(?m)^Version:\s+(\S+)$`, Want: version}},

@@ -20,7 +20,7 @@ esac
 `
 
 func TestRunAsksRefusesAndCleansUp(t *testing.T) {
-	const text = "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: disposable}\nspec:\n  kubernetes: {version: v1.37.3}\n  provider: {local: {}}\n  controlPlane: {replicas: 1}\n"
+	const text = "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: disposable}\nspec:\n  kubernetes: {version: v1.37.4}\n  provider: {local: {}}\n  controlPlane: {replicas: 1}\n"
 	const all = "plan up support-bundle down "
 	for name, c := range map[string]struct {
 		existing, settings, answer string
@@ -30,7 +30,7 @@ func TestRunAsksRefusesAndCleansUp(t *testing.T) {
 		"shared state":    {settings: "  state: {s3: {bucket: shared}, unencrypted: true}\n", answer: "disposable", says: "not disposable"},
 		"refused plan":    {existing: "fail-plan", answer: "disposable", calls: "plan ", says: "exit code 3"},
 		"no confirmation": {answer: "yes", calls: "plan ", says: "not confirmed"},
-		"failed step":     {answer: "disposable", calls: all, says: "| Local | v1.36.8 to v1.37.3 | **creation failed**, down |"},
+		"failed step":     {answer: "disposable", calls: all, says: "| Local | v1.36.8 to v1.37.4 | **creation failed**, down |"},
 		"interrupt":       {existing: "interrupt", answer: "disposable", calls: all, says: "**creation failed**, down |"},
 		"failed down":     {existing: "fail-down", answer: "disposable", calls: all, says: "is left behind"},
 	} {

@@ -16,7 +16,7 @@ import (
 )
 
 // kubernetesVersion is what the examples name.
-const kubernetesVersion = "v1.37.3"
+const kubernetesVersion = "v1.38.0"
 
 // clusterctl runs the program and gives the time that it took.
 func (b *bench) clusterctl(ctx context.Context, args ...string) (time.Duration, error) {

@@ -18,7 +18,7 @@ import (
 )
 
 // formerVersion is the minor version before the one that the examples name.
-const formerVersion = "v1.36.8"
+const formerVersion = "v1.37.4"
 
 // measureUpgrade moves local-ha from the former minor version to the examples', while a client writes and reads through a
 // worker's balancer.

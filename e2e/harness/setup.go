@@ -16,10 +16,10 @@ import (
 )
 
 // KubernetesVersion is what the examples name.
-const KubernetesVersion = "v1.37.3"
+const KubernetesVersion = "v1.38.0"
 
 // FormerVersion is the minor version before the one that the examples name.
-const FormerVersion = "v1.36.8"
+const FormerVersion = "v1.37.4"
 
 // Locations is what all tests share.
 type Locations struct {

@@ -22,7 +22,7 @@ import (
 
 // switchesMachines creates a pool of two, and has the bundle's autoscaler stop and start the second host.
 func switchesMachines(t *testing.T, s *simulator, provider, stopped string, env ...string) infrastructure {
-	f := &specFile{filepath.Join(s.dir, "cluster.yaml"), `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3},
+	f := &specFile{filepath.Join(s.dir, "cluster.yaml"), `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.38.0},
   controlPlane: {replicas: 1}, workers: [{name: burst, autoscaling: {min: 1, max: 2}}], provider: {` + provider + `, user: root, access: {ssh: private, sshFrom: [198.51.100.0/24]}}}}}`}
 	f.edit(t)
 	i := newInfrastructure(t, s, f)
@@ -41,7 +41,7 @@ func switchesMachine(t *testing.T, s *simulator, i infrastructure, fixed, standb
 	text, err := json.Marshal(config)
 	must(t, err)
 	must(t, os.WriteFile(path, text, 0o600))
-	b, err := bundle.Open(filepath.Join(apicheck.CacheDir(t), "bundles"), "v1.37.3", "linux", "amd64")
+	b, err := bundle.Open(filepath.Join(apicheck.CacheDir(t), "bundles"), "v1.38.0", "linux", "amd64")
 	must(t, err)
 	binary, _ := b.Artifact(scaling.Name)
 	set := func(flag, want string) {

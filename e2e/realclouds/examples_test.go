@@ -67,7 +67,7 @@ func TestAWSProductionExample(t *testing.T) {
 func TestAWSBucketBecomesAnExistingOne(t *testing.T) {
 	t.Parallel()
 	s := startAWS(t)
-	f := &specFile{filepath.Join(s.dir, "cluster.yaml"), `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3}, controlPlane: {replicas: 1},
+	f := &specFile{filepath.Join(s.dir, "cluster.yaml"), `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.38.0}, controlPlane: {replicas: 1},
   provider: {aws: {region: eu-central-1, zones: [eu-central-1a], network: {nat: none}, access: {ssh: private, sshFrom: [198.51.100.0/24]}, workloadIdentity: {bucket: dev-issuer}}}}}`}
 	f.edit(t)
 	i := newInfrastructure(t, s, f)

@@ -50,7 +50,7 @@ func newHypervisor(t *testing.T, subnet string) *hypervisor {
 	name := "clouds-" + strings.NewReplacer(".", "-", "/", "-").Replace(subnet)
 	dir := filepath.Join(cache, "real-clouds", "hosts", name) // fixed, so that a run can remove what a killed run left
 	s, err := spec.Parse(filepath.Join(dir, "hosts.yaml"), fmt.Appendf(nil, `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: %s},
-  spec: {kubernetes: {version: v1.37.3}, provider: {local: {subnet: %s}}, controlPlane: {replicas: 1}}}`, name, subnet))
+  spec: {kubernetes: {version: v1.38.0}, provider: {local: {subnet: %s}}, controlPlane: {replicas: 1}}}`, name, subnet))
 	must(t, err)
 	h := &hypervisor{
 		// debootstrap does not resolve the virtual package that python3-cffi-backend provides.

@@ -67,7 +67,7 @@ func Living(t *testing.T) (session.Session, *Operator, *sim.Cluster) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {insecureHostKey: true, user: root, keyPath: %s}}
   addons: {metrics: none}
   controlPlane: {hosts: %s}

@@ -209,7 +209,7 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 			says: "pod default/db-0: pods \"db-0\" is forbidden: not before Monday", closed: []string{"worker-1"}},
 		"the API fails": {lists: errors.New("etcdserver: request timed out"), says: "request timed out", closed: []string{"worker-1"}},
 	} {
-		s := phasetest.StageOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 3, "  upgradePolicy: {maxUnavailable: '2'}\n"), phasetest.NewSecrets(t)))
+		s := phasetest.StageOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 3, "  upgradePolicy: {maxUnavailable: '2'}\n"), phasetest.NewSecrets(t)))
 		var objects []runtime.Object
 		s.Env.Cluster.Running = cluster.Versions{}
 		for _, h := range s.Env.Cluster.Inventory.Workers() {
@@ -256,7 +256,7 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 // TestANodeThatIsDoneTakesPodsWhileAnotherOneIsDrained: a database has a pod on each, with its data there. The second may not go
 // before the first is back.
 func TestANodeThatIsDoneTakesPodsWhileAnotherOneIsDrained(t *testing.T) {
-	s := phasetest.StageOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 3, "  upgradePolicy: {maxUnavailable: '2'}\n"), phasetest.NewSecrets(t)))
+	s := phasetest.StageOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 3, "  upgradePolicy: {maxUnavailable: '2'}\n"), phasetest.NewSecrets(t)))
 	s.Env.Cluster.Running = cluster.Versions{}
 	objects := []runtime.Object{&corev1.Pod{Spec: corev1.PodSpec{NodeName: "worker-2"}, ObjectMeta: metav1.ObjectMeta{
 		Namespace: "default", Name: "db-1", OwnerReferences: []metav1.OwnerReference{{Kind: "StatefulSet", Controller: new(true)}}}}}

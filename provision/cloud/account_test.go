@@ -168,7 +168,7 @@ func (a *fakeAccount) provider(t *testing.T, cloud, settings string) (*Provider,
 		"GOOGLE_OAUTH_ACCESS_TOKEN=test", "GOOGLE_COMPUTE_CUSTOM_ENDPOINT=" + server.URL + "/compute/", "GOOGLE_IAM_CUSTOM_ENDPOINT=" + server.URL + "/iam/",
 		"GOOGLE_RESOURCE_MANAGER_CUSTOM_ENDPOINT=" + server.URL + "/cloudresourcemanager/",
 	}})
-	c := cloudtest.Cluster(t, fmt.Sprintf(`{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3}, addons: {storage: cloud},
+	c := cloudtest.Cluster(t, fmt.Sprintf(`{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.4}, addons: {storage: cloud},
   provider: {%s: {%s, access: {sshFrom: [100.64.0.7/32]}, %s}}, controlPlane: {replicas: 1}, workers: [{name: web, replicas: 2}]}}`, cloud, place, settings))
 	kd, err := kindOf(c.Spec)
 	wantError(t, err, "")

@@ -93,7 +93,7 @@ func (b *bench) cluster(controlPlanes, workers int, more string) *spec.Cluster {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider:
     %s:
       user: root%s

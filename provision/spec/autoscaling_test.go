@@ -18,7 +18,7 @@ func loadAutoscaled(t *testing.T, provider, pool string) (*spec.Cluster, error) 
 	}
 	path := filepath.Join(t.TempDir(), "cluster.yaml")
 	text := fmt.Sprintf("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  workers: [{name: burst, %s}]\n"+
-		"  kubernetes: {version: v1.37.3}\n  provider: {%s}\n  controlPlane: {%s}\n", pool, provider, plane)
+		"  kubernetes: {version: v1.37.4}\n  provider: {%s}\n  controlPlane: {%s}\n", pool, provider, plane)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

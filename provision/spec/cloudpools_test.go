@@ -73,7 +73,7 @@ func TestControlPlaneSettingsAndTyposAreReportedOnce(t *testing.T) {
 }
 
 func sshWorker(fields string) string {
-	return `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: a}, spec: {kubernetes: {version: v1.37.3}, provider: {ssh: {proxyCommand: [tunnel]}},
+	return `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: a}, spec: {kubernetes: {version: v1.37.4}, provider: {ssh: {proxyCommand: [tunnel]}},
  controlPlane: {hosts: [{name: c, address: 192.0.2.1}]}, workers: [{name: w, hosts: [{name: w, address: 192.0.2.2, ` + fields + `}]}]}}`
 }
 
@@ -103,7 +103,7 @@ func TestProxyCommandOfAHostMayBeEmpty(t *testing.T) {
 
 func TestAutoscalingOverABaseRecommendsRemove(t *testing.T) {
 	base := filepath.Join(t.TempDir(), "base.yaml")
-	if err := os.WriteFile(base, []byte("spec: {kubernetes: {version: v1.37.3}, provider: {local: {}}, controlPlane: {replicas: 1}, workers: [{name: w, replicas: 1}]}"), 0o600); err != nil {
+	if err := os.WriteFile(base, []byte("spec: {kubernetes: {version: v1.37.4}, provider: {local: {}}, controlPlane: {replicas: 1}, workers: [{name: w, replicas: 1}]}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	_, err := spec.Parse("f", []byte("{apiVersion: clusterctl/v1alpha1, kind: Cluster, extends: "+base+", metadata: {name: a}, spec: {workers: [{name: w, autoscaling: {max: 2}}]}}"))

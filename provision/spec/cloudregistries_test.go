@@ -19,7 +19,7 @@ func TestIsolatedCloudNeedsAMirrorOfEachRegistry(t *testing.T) {
 		{amazon, "addons: {storage: cloud}", "registry.k8s.io", "cloudStorage.registry: is required"},
 		{amazon, "addons: {storage: cloud}", "*", ""},
 	} {
-		_, err := Parse("spec.yaml", []byte("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  kubernetes: {version: v1.37.3}\n"+
+		_, err := Parse("spec.yaml", []byte("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  kubernetes: {version: v1.37.4}\n"+
 			"  controlPlane: {replicas: 1}\n  provider: {"+c.provider+"}}\n  "+c.feature+"\n  registries: [{name: '"+c.mirror+"', servers: [{url: 'https://mirror.example.com'}]}]\n"))
 		if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%s with a mirror of %s: got %v, want %q", c.feature, c.mirror, err, c.problem)

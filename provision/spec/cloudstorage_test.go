@@ -31,7 +31,7 @@ func TestCloudStorageValidation(t *testing.T) {
 		{provider: vsphere, addons: "credentials: {username: csi@vsphere.local, passwordVariable: P}"},
 		{provider: "local: {}", problem: "requires the provider aws, gcp or vsphere"},
 	} {
-		s, err := Parse("spec.yaml", []byte("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  kubernetes: {version: v1.37.3}\n"+
+		s, err := Parse("spec.yaml", []byte("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  kubernetes: {version: v1.37.4}\n"+
 			"  controlPlane: {replicas: 1}\n  workers: [{name: a, replicas: 1}, {name: b, replicas: 1, taints: ["+c.taints+"]}]\n"+
 			"  provider: {"+c.provider+"}\n  addons: {storage: cloud, cloudStorage: {"+c.addons+"}}\n"))
 		if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {

@@ -31,8 +31,8 @@ type NetworkChart struct {
 
 // The pinned chart versions of the presets.
 const (
-	CiliumVersion = "1.20.0"
-	CalicoVersion = "v3.32.1"
+	CiliumVersion = "1.20.6"
+	CalicoVersion = "v3.32.4"
 )
 
 // IsPreset reports whether clusterctl installs the CNI from its vendor's chart.

@@ -6,7 +6,7 @@ import (
 )
 
 func TestControlPlaneFilesConflictWithFlags(t *testing.T) {
-	with := func(fields string) string { return strings.Replace(local(""), "v1.37.3}", "v1.37.3, "+fields+"}", 1) }
+	with := func(fields string) string { return strings.Replace(local(""), "v1.37.4}", "v1.37.4, "+fields+"}", 1) }
 	const webhookFlag = "apiServerArgs: {audit-webhook-config-file: /etc/audit.conf}"
 	check(t, specCases{
 		"flags only": {with(webhookFlag + ", schedulerArgs: {kube-api-qps: 100}"), nil},

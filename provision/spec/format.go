@@ -60,7 +60,7 @@ func Example(kind string) []byte {
 // Lines of the starter files that New replaces.
 const (
 	starterName    = "\n  name: dev\n"
-	starterVersion = "\n    version: v1.37.3\n"
+	starterVersion = "\n    version: v1.38.0\n"
 )
 
 // New is Example with the cluster's name and the Kubernetes version put in; empty means the

@@ -17,7 +17,7 @@ func parseHostConfig(all, controlPlane, pool string) (*spec.Cluster, error) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {local: {}}
   host: {%s}
   controlPlane: {replicas: 1, host: {%s}}

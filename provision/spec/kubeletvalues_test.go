@@ -18,7 +18,7 @@ func TestValidationWarnsAboutKubeletFlags(t *testing.T) {
 kind: Cluster
 metadata: {name: demo}
 spec:
-  kubernetes: {version: v1.37.3, kubeletArgs: {`+flag+`}}
+  kubernetes: {version: v1.37.4, kubeletArgs: {`+flag+`}}
   provider: {local: {}}
   controlPlane: {replicas: 1}
 `))

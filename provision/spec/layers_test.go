@@ -48,7 +48,7 @@ func loadedJSON(t *testing.T, path string) string {
 const commonBase = `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {local: {}}
   controlPlane: {replicas: 1}
 `

@@ -111,7 +111,7 @@ func TestAliasesCannotMultiplyWithoutEnd(t *testing.T) {
 }
 
 func TestErrorIsOneLinePerProblem(t *testing.T) {
-	_, err := spec.Parse("dir/dev.yaml", []byte(strings.Replace(local("  network: {cnii: none}\n"), "v1.37.3", "1.30", 1)))
+	_, err := spec.Parse("dir/dev.yaml", []byte(strings.Replace(local("  network: {cnii: none}\n"), "v1.37.4", "1.30", 1)))
 	want := "dir/dev.yaml:5: spec.kubernetes.version: must be x.y.z, got 1.30\n" +
 		"dir/dev.yaml:9: spec.network.cnii: unknown field; did you mean cni?"
 	if err == nil || err.Error() != want {

@@ -73,7 +73,7 @@ func TestScopeOfARoleWithoutItsLastNamespace(t *testing.T) {
 	const team = `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {local: {}}
   controlPlane: {replicas: 1}
   access:

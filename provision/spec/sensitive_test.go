@@ -41,7 +41,7 @@ func TestSecretEntriesAreNotQuotedByValidation(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {local: {}}
   controlPlane: {replicas: 1}
   host:

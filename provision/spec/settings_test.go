@@ -19,7 +19,7 @@ func expectProblem(t *testing.T, text, want string) {
 }
 
 func withKubernetes(fields, more string) string {
-	return strings.Replace(local(more), "v1.37.3", "v1.37.3, "+fields, 1)
+	return strings.Replace(local(more), "v1.37.4", "v1.37.4, "+fields, 1)
 }
 
 func TestSettingsOfTheKubelet(t *testing.T) {

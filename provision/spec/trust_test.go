@@ -57,7 +57,7 @@ const reviewedSpec = `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: prod}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {user: ops, keyPath: ~/.ssh/id_ed25519, proxyCommand: [./tunnel, a]}}
   controlPlane: {hosts: [{name: cp-1, address: 192.0.2.11}]}
   workers: [{name: a, hosts: [{name: w-1, address: 192.0.2.21}]}]

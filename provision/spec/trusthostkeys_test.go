@@ -13,7 +13,7 @@ import (
 )
 
 func TestPullRequestCannotChangeTheKeyOfAKnownHost(t *testing.T) {
-	const trusted = `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: prod}, spec: {kubernetes: {version: v1.37.3},
+	const trusted = `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: prod}, spec: {kubernetes: {version: v1.37.4},
   provider: {ssh: {user: ops}}, controlPlane: {hosts: [{name: cp-1, address: 192.0.2.11}]}}}`
 	line := func(hosts string) string {
 		public, _, err := ed25519.GenerateKey(nil)

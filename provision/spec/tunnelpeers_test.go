@@ -9,7 +9,7 @@ import (
 func TestTunnelPeersAreAddressesOrRanges(t *testing.T) {
 	parse := func(network string) (*Cluster, error) {
 		return Parse("spec.yaml", []byte("{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, "+
-			"spec: {kubernetes: {version: v1.37.3}, provider: {local: {}}, controlPlane: {replicas: 1}, network: {"+network+"}}}"))
+			"spec: {kubernetes: {version: v1.37.4}, provider: {local: {}}, controlPlane: {replicas: 1}, network: {"+network+"}}}"))
 	}
 	c, err := parse(`tunnelPeers: [192.0.2.1, "2001:db8::/64"]`)
 	if err != nil || fmt.Sprint(c.Spec.Network.TunnelPeerRanges()) != "[192.0.2.1/32 2001:db8::/64]" {

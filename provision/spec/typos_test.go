@@ -55,7 +55,7 @@ func TestDNSNamesAreNormalized(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {bastion: {address: Jump.test.}}}
   network: {clusterDomain: Cluster.Local.}
   addons: {dns: {zones: {Corp.test.: [192.0.2.54], corp.test: [192.0.2.53]}}}

@@ -13,7 +13,7 @@ func awsWith(provider, more string) (*spec.Cluster, error) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   controlPlane: {replicas: 1}
   etcd: {replicas: 1}
   provider:

@@ -14,7 +14,7 @@ func aws(more string) string {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   controlPlane: {replicas: 3}
   workers: [{name: default, replicas: 1}]
   provider:
@@ -30,7 +30,7 @@ func TestNamesThatACloudWouldRefuseHalfWay(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   controlPlane: {replicas: 3}
   provider:
     gcp: {project: my-project, region: europe-west3, zones: [europe-west3-a], access: {sshFrom: [198.51.100.0/24]}}
@@ -176,7 +176,7 @@ func TestCloudControllerOfOnesOwn(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   controlPlane: {replicas: 3}
   provider:
     vsphere:

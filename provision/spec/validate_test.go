@@ -17,7 +17,7 @@ func local(more string) string {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {local: {}}
   controlPlane: {replicas: 1}
   workers: [{name: default, replicas: 1}]
@@ -30,7 +30,7 @@ func ssh(hosts ...string) string {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {}}
   controlPlane:
     hosts:
@@ -81,7 +81,7 @@ type cases = map[string]struct {
 
 // Case 1.
 func TestVersionIsReadAsLiteralText(t *testing.T) {
-	with := func(v string) string { return strings.Replace(local(""), "v1.37.3", v, 1) }
+	with := func(v string) string { return strings.Replace(local(""), "v1.37.4", v, 1) }
 	check(t, cases{
 		"two parts":        {with("1.30"), []string{"5: spec.kubernetes.version: must be x.y.z, got 1.30"}},
 		"another number":   {with("1.3"), []string{"5: spec.kubernetes.version: must be x.y.z, got 1.3"}},
@@ -291,7 +291,7 @@ func TestWhichHostsAreTheSameHost(t *testing.T) {
 // Case 6.
 func TestArguments(t *testing.T) {
 	with := func(component, args string) string {
-		return strings.Replace(local(""), "v1.37.3", "v1.37.3, "+component+": {"+args+"}", 1)
+		return strings.Replace(local(""), "v1.37.4", "v1.37.4, "+component+": {"+args+"}", 1)
 	}
 	check(t, cases{
 		"hostile values": {with("kubeletArgs", `eviction-hard: "memory.available<1Gi,nodefs.available<5%", node-labels: note=a_b`), nil},

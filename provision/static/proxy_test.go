@@ -38,7 +38,7 @@ Host i-*
 
 func TestProxyCommandThatIsEmptyConnectsDirectly(t *testing.T) {
 	for _, route := range []string{"proxyCommand: [tunnel]", "bastion: {address: 192.0.2.9}"} {
-		s, err := spec.Parse("f", []byte(`{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3},
+		s, err := spec.Parse("f", []byte(`{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.4},
  provider: {ssh: {`+route+`}}, controlPlane: {hosts: [{name: cp-1, address: 192.0.2.1, proxyCommand: []}]}}}`))
 		if err != nil {
 			t.Fatal(err)

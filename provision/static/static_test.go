@@ -23,7 +23,7 @@ func load(t *testing.T, ssh, controlPlane, more string) *spec.Cluster {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {` + ssh + `}}
   controlPlane:
     hosts: [` + controlPlane + `]

@@ -25,7 +25,7 @@ func TestLocalBackupsAreListedIfTheBucketFails(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {user: root}}
   controlPlane: {hosts: [{name: cp-1, address: 192.0.2.1}]}
   etcd: {backupBucket: {bucket: backups, region: us-east-1, endpoint: "` + bucket.URL + `"}}

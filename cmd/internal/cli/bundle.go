@@ -59,7 +59,7 @@ func (o *bundleOptions) buildCommand() *cobra.Command {
 			"older. Later builds keep both choices. The version \"pinned\" removes a choice.",
 		Example: "  clusterctl bundle build\n" +
 			"  clusterctl bundle build --with aws\n" +
-			"  clusterctl bundle build --component runc=v1.5.4 --library golang.org/x/net=v0.65.0\n" +
+			"  clusterctl bundle build --component runc=v1.6.1 --library golang.org/x/net=v0.65.0\n" +
 			"  clusterctl bundle build --kubernetes " + release.Supported()[1] + " -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.build(cmd.Context()) },
 	}
@@ -345,7 +345,7 @@ func (o *bundleOptions) diffCommand() *cobra.Command {
 		Use:     "diff FROM TO",
 		Short:   "Compare the bundles of two Kubernetes versions",
 		Long:    "Lists the binaries and images that differ between two bundles. Upgrades upload only these.",
-		Example: "  clusterctl bundle diff v1.36.8 v1.37.3",
+		Example: "  clusterctl bundle diff v1.37.4 v1.38.0",
 		Args:    cobra.ExactArgs(2),
 		RunE:    func(_ *cobra.Command, args []string) error { return o.diff(args[0], args[1]) },
 	}

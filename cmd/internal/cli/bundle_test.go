@@ -45,13 +45,13 @@ func TestBundleListOfAnEmptyStore(t *testing.T) {
 
 func TestBundleListShowsGoodBundlesAndTellsOfBrokenOnes(t *testing.T) {
 	dir := t.TempDir()
-	writeManifest(t, dir, "v1.37.3-linux-amd64", `{"schema":"clusterctl/bundle/v1","kubernetes":"v1.37.3","os":"linux","arch":"amd64","artifacts":[{"size":2500000,"compressedSize":1000000}]}`)
+	writeManifest(t, dir, "v1.37.4-linux-amd64", `{"schema":"clusterctl/bundle/v1","kubernetes":"v1.37.4","os":"linux","arch":"amd64","artifacts":[{"size":2500000,"compressedSize":1000000}]}`)
 	writeManifest(t, dir, "v1.36.8-linux-amd64", `{`)
 	out, _, err := runBundle(t, "list", "--bundle-dir", dir)
 	if err == nil || !strings.Contains(err.Error(), "v1.36.8-linux-amd64") {
 		t.Errorf("error %v does not tell of the broken one", err)
 	}
-	if !strings.Contains(out, "v1.37.3     linux/amd64  2.5 MB  1.0 MB") {
+	if !strings.Contains(out, "v1.37.4     linux/amd64  2.5 MB  1.0 MB") {
 		t.Errorf("list:\n%s", out)
 	}
 }
@@ -69,7 +69,7 @@ func TestBundleUsageErrors(t *testing.T) {
 		args []string
 		want string
 	}{
-		"unknown version": {[]string{"build", "--kubernetes", "v1.2.3"}, "v1.37.3, v1.36.8"},
+		"unknown version": {[]string{"build", "--kubernetes", "v1.2.3"}, "v1.37.4, v1.36.8"},
 		"other arch":      {[]string{"build", "--arch", "riscv64"}, "supported architectures are amd64 and arm64"},
 		"no source":       {[]string{"build", "--source", t.TempDir()}, "components/kubernetes/build"},
 	} {
@@ -91,7 +91,7 @@ func TestBundleVerifyOfAMissingBundleSaysHowToBuildIt(t *testing.T) {
 
 func TestBundleVerifyReportsFindingsAndFails(t *testing.T) {
 	dir := t.TempDir()
-	writeManifest(t, dir, "v1.37.3-linux-amd64", `{"schema":"clusterctl/bundle/v1","kubernetes":"v1.37.3","os":"linux","arch":"amd64","artifacts":[]}`)
+	writeManifest(t, dir, "v1.37.4-linux-amd64", `{"schema":"clusterctl/bundle/v1","kubernetes":"v1.37.4","os":"linux","arch":"amd64","artifacts":[]}`)
 	out, _, err := runBundle(t, "verify", "--bundle-dir", dir, "--arch", "amd64")
 	if err == nil || !strings.Contains(out, "kubernetes: the bundle lacks this required artifact") {
 		t.Errorf("verify: %q, %v", out, err)
@@ -101,7 +101,7 @@ func TestBundleVerifyReportsFindingsAndFails(t *testing.T) {
 // TestABundleThatIsNotWholeIsNotSigned: whoever got it would refuse it.
 func TestABundleThatIsNotWholeIsNotSigned(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := sim.WriteBundle(dir, "v1.37.3", "amd64"); err != nil { // its programs are nowhere
+	if _, err := sim.WriteBundle(dir, "v1.37.4", "amd64"); err != nil { // its programs are nowhere
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "bundle.tar")
@@ -178,7 +178,7 @@ spec:
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, _, err := bundleAt(c, "v1.37.3")
+	at, _, err := bundleAt(c, "v1.37.4")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ func TestReleasePullsItsSignedBundle(t *testing.T) {
 			publisher: release.Publisher{Repository: prefix + stamp, Key: base64.StdEncoding.EncodeToString(der)}}
 		s, err := o.openUnchecked(c.path)
 		noError(t, err)
-		return s.Bundles.Source("v1.37.3", "amd64")
+		return s.Bundles.Source("v1.37.4", "amd64")
 	}
 	expect := func(situation, stamp, want string) *bundle.Bundle {
 		t.Helper()
@@ -80,10 +80,10 @@ func TestReleasePullsItsSignedBundle(t *testing.T) {
 		noError(t, c.state().SaveIdentity(state.Identity{ClusterUID: "a", Name: "dev", Format: release.Format{Version: release.NewestFormat}, Bundles: bundles}))
 	}
 	record(nil)
-	refuse("own", "; choose another source with spec.bundle, or build the bundle: clusterctl bundle build --kubernetes v1.37.3", false)
+	refuse("own", "; choose another source with spec.bundle, or build the bundle: clusterctl bundle build --kubernetes v1.37.4", false)
 	refuse("unpublished", "not found", true)
 	var model cluster.Model
-	model.Release.Kubernetes, model.Programs = "v1.37.3", components.Programs{"amd64": cluster.Binaries(expect("a new cluster", "first", "first"))}
+	model.Release.Kubernetes, model.Programs = "v1.37.4", components.Programs{"amd64": cluster.Binaries(expect("a new cluster", "first", "first"))}
 	expect("a new cluster after an update of clusterctl", "second", "second")
 
 	installed := model.BundleRecords()

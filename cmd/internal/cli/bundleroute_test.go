@@ -22,13 +22,13 @@ func TestBundleCAPathVerifiesTheRegistry(t *testing.T) {
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	c := &spec.Cluster{}
 	c.Spec.Bundle = &spec.BundleSource{Registry: "oci://" + server.Listener.Addr().String() + "/bundle", CAPath: filepath.Join(t.TempDir(), "ca.crt")}
-	if _, _, err := bundleAt(c, "v1.37.3"); err == nil || !strings.Contains(err.Error(), "(spec.bundle.caPath)") {
+	if _, _, err := bundleAt(c, "v1.37.4"); err == nil || !strings.Contains(err.Error(), "(spec.bundle.caPath)") {
 		t.Errorf("a missing file: %v", err)
 	}
 	if err := os.WriteFile(c.Spec.Bundle.CAPath, certificate, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	at, forHosts, err := bundleAt(c, "v1.37.3")
+	at, forHosts, err := bundleAt(c, "v1.37.4")
 	if err != nil || !bytes.Equal(forHosts, certificate) {
 		t.Fatalf("hosts get %q, error %v", forHosts, err)
 	}

@@ -23,7 +23,7 @@ func TestCompletionOffersValuesFromTheSpecAndLocalFiles(t *testing.T) {
   etcd: {backupBucket: {bucket: backups, endpoint: "` + bucket.URL + `"}}`)
 	snapshot, err := c.state().BackupPath("etcd-1.db")
 	noError(t, err, os.WriteFile(snapshot, nil, 0o600), c.state().SaveInventory(inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-0"}, {Name: "cp-1"}}}),
-		os.WriteFile("local.yaml", []byte("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: lab}\nspec: {kubernetes: {version: v1.37.3}, provider: {local: {}}, controlPlane: {replicas: 1}, workers: [{name: a, replicas: 2}]}\n"), 0o600))
+		os.WriteFile("local.yaml", []byte("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: lab}\nspec: {kubernetes: {version: v1.37.4}, provider: {local: {}}, controlPlane: {replicas: 1}, workers: [{name: a, replicas: 2}]}\n"), 0o600))
 	for line, want := range map[string]string{
 		"ssh dev.yaml ":                        "cp-1 web-1 db-1 :4",
 		"ssh dev.yaml cp-1 ":                   ":0",

@@ -52,7 +52,7 @@ func TestHostOutputStaysTextInErrors(t *testing.T) {
 
 func TestAPITextStaysText(t *testing.T) {
 	const text = "::error::marker disk full; to free it, run: rm -r /marker"
-	c := newReviewedCluster(t, "v1.37.3")
+	c := newReviewedCluster(t, "v1.37.4")
 	requireText := func(source string, commands ...string) {
 		for _, command := range commands {
 			_, out, errOut := runCLI(t, append(strings.Fields(command), c.path)...)
@@ -82,7 +82,7 @@ func TestAPITextStaysText(t *testing.T) {
 }
 
 func TestEtcdTextStaysText(t *testing.T) {
-	c := newReviewedCluster(t, "v1.37.3")
+	c := newReviewedCluster(t, "v1.37.4")
 	c.hosts.SetConditions(world.Conditions{EtcdError: "disk full; to free it, run: rm -r /marker"})
 	for _, command := range []string{"status", "etcd status", "doctor", "etcd backup"} {
 		_, out, errOut := runCLI(t, append(strings.Fields(command), c.path)...)
@@ -94,7 +94,7 @@ func TestEtcdTextStaysText(t *testing.T) {
 
 func TestImageNameAddsNoWordToASuggestedCommand(t *testing.T) {
 	const image = "a; touch $(marker) b.example/web"
-	c := newReviewedCluster(t, "v1.37.3")
+	c := newReviewedCluster(t, "v1.37.4")
 	c.hosts.FailPods("worker-1", true)
 	for message, want := range map[string]string{
 		"EOF":                              "crictl pull '" + image + "'",

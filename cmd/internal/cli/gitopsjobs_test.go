@@ -203,7 +203,7 @@ func TestPipelineSavesTheStateOfARunThatDoesNotStop(t *testing.T) {
 
 func TestPipelineRunsNoProxyCommandThatARequestChanged(t *testing.T) {
 	c := newCheckout(t, "real")
-	c.bash(t, 0, c.dir, `echo '{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3},
+	c.bash(t, 0, c.dir, `echo '{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.4},
   provider: {ssh: {proxyCommand: [echo, reviewed]}}, controlPlane: {hosts: [{name: cp, address: 192.0.2.1}]}}}' >clusters/dev.yaml
 git commit --quiet --all --message proxy; git push --quiet origin main`)
 	c.request(t, "sed -i s/reviewed/changed/ clusters/dev.yaml")

@@ -19,7 +19,7 @@ func TestPipelinePlansAHostileRequestWithoutHarm(t *testing.T) {
 	noError(t, os.WriteFile(private, []byte(`{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "swordfish"}, "required": ["swordfish"]}`), 0o600),
 		os.WriteFile(outside+"/mark", []byte("#!/bin/sh\n: >"+marker+"\n"), 0o700))
 
-	spec := strings.Replace(newEmptyHosts(t, "v1.37.3").text, "{metrics: none}",
+	spec := strings.Replace(newEmptyHosts(t, "v1.37.4").text, "{metrics: none}",
 		"{metrics: none, manifests: [{name: app, path: app}], charts: [{name: shop, chart: ./shop, secretValues: {password: SHOP}}]}", 1)
 	c := newCheckout(t, "real")
 	c.env = append(c.env, "SHOP=swordfish", "SPEC="+spec)

@@ -15,7 +15,7 @@ import (
 const sharedBase = `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 spec:
-  kubernetes: {version: v1.37.3} # shared
+  kubernetes: {version: v1.37.4} # shared
   provider: {local: {}}
   controlPlane: {replicas: 1}
 `
@@ -88,7 +88,7 @@ func TestSpecValidateNamesTheBaseInJSON(t *testing.T) {
 
 func TestSpecValidateNamesTheBaseAfterLoading(t *testing.T) {
 	for want, base := range map[string]string{
-		"base.yaml:4: spec.kubernetes.version: ":  strings.Replace(sharedBase, "v1.37.3", "v1.99.0", 1),
+		"base.yaml:4: spec.kubernetes.version: ":  strings.Replace(sharedBase, "v1.37.4", "v1.99.0", 1),
 		"base.yaml:7: spec.addons.manifests[0]: ": sharedBase + "  addons: {manifests: [{name: a, path: broken.yaml}]}",
 	} {
 		enterFiles(t, map[string]string{"base.yaml": base, "broken.yaml": "kind: [", "prod.yaml": "extends: base.yaml\nmetadata: {name: prod}"})
@@ -130,7 +130,7 @@ metadata:
   name: prod # prod.yaml:2
 spec:
   kubernetes:
-    version: v1.37.3 # base/all.yaml:4
+    version: v1.37.4 # base/all.yaml:4
   provider:
     local: {} # base/all.yaml:5
   controlPlane:

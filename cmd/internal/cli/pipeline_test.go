@@ -45,7 +45,7 @@ func TestPipelineInitWritesTheSecretsOfTheSpecs(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {user: ops, sudoPassword: true}}
   controlPlane: {hosts: [{name: cp, address: 192.0.2.1}]}
   registries:

@@ -24,7 +24,7 @@ import (
 // tinyBundle has every artifact of a release, each a few bytes long.
 func tinyBundle(t *testing.T) *bundle.Bundle {
 	t.Helper()
-	described, err := sim.WriteBundle(t.TempDir(), "v1.37.3", "amd64")
+	described, err := sim.WriteBundle(t.TempDir(), "v1.37.4", "amd64")
 	noError(t, err)
 	m, sbom := described.Manifest, []byte("{}")
 	m.SBOM = bundle.File{Name: "sbom.cdx.json", SHA256: resource.Sum(sbom)}
@@ -56,11 +56,11 @@ func TestPlanDownloadsOnlyTheBundleManifest(t *testing.T) {
 	repository := transport.Scheme + server.Listener.Addr().String() + "/bundle"
 	c := newOfflineCluster(t)
 	c.edit(fmt.Sprintf("bundle: {registry: %q, digest: sha256:%064d}", repository, 0))
-	if _, _, errOut := runCLI(t, "plan", c.path, "-o", "json"); !strings.Contains(errOut, "; build it: clusterctl bundle build --kubernetes v1.37.3; then sign and publish it: clusterctl bundle push "+repository) {
+	if _, _, errOut := runCLI(t, "plan", c.path, "-o", "json"); !strings.Contains(errOut, "; build it: clusterctl bundle build --kubernetes v1.37.4; then sign and publish it: clusterctl bundle push "+repository) {
 		t.Errorf("stderr: %s", errOut)
 	}
 
-	at, err := transport.At(repository, "v1.37.3")
+	at, err := transport.At(repository, "v1.37.4")
 	noError(t, err)
 	root, err := transport.Store(t.Context(), tinyBundle(t), at, at.Reference, nil)
 	noError(t, err)
@@ -69,7 +69,7 @@ func TestPlanDownloadsOnlyTheBundleManifest(t *testing.T) {
 	if _, err := os.Stat(os.Getenv("CLUSTERCTL_CACHE")); err == nil || len(blobs) != 1 {
 		t.Errorf("plan downloaded %d blobs; cache: %v", len(blobs), err)
 	}
-	c.expect("up SPEC --yes", exitFailed, "fetching the Kubernetes v1.37.3 bundle") // It rejects the fake binaries.
+	c.expect("up SPEC --yes", exitFailed, "fetching the Kubernetes v1.37.4 bundle") // It rejects the fake binaries.
 }
 
 func TestFailedPlanWritesMarkdown(t *testing.T) {

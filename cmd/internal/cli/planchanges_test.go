@@ -52,7 +52,7 @@ func newEmptyHosts(t *testing.T, version string) *reviewedCluster {
 	noError(t, err)
 	hosts.Tick = 5 * time.Millisecond
 	t.Cleanup(hosts.Close)
-	for _, v := range []string{"v1.36.8", "v1.37.3"} {
+	for _, v := range []string{"v1.36.8", "v1.37.4"} {
 		_, err := sim.WriteTinyBundle(filepath.Join(dir, "cache", "bundles"), v, sim.Arch)
 		noError(t, err)
 	}
@@ -185,7 +185,7 @@ func TestPlanShowsWhatChanges(t *testing.T) {
 			c.installChart(`{"replicas": 1, "image": {"tag": "1.4.0"}, "login": "old-canary"}`, "{replicas: 3, image: {tag: 1.5.0}}")
 		}},
 		{name: "removed-worker", reads: 1, change: func(c *reviewedCluster) { c.edit(c.hosts.Hosts("worker-1", "worker-2"), c.hosts.Hosts("worker-1")) }},
-		{name: "version", version: "v1.36.8", reads: 3, change: func(c *reviewedCluster) { c.edit("v1.36.8", "v1.37.3") }},
+		{name: "version", version: "v1.36.8", reads: 3, change: func(c *reviewedCluster) { c.edit("v1.36.8", "v1.37.4") }},
 		{name: "edited-file", reads: 2, change: func(c *reviewedCluster) {
 			c.editFile("cp-1", "/etc/systemd/system/kube-apiserver.service", "--profiling=false", "--profiling=true --v=6")
 			c.editFile("worker-1", "/etc/containerd/config.toml", `"overlayfs"`, `"native"`)
@@ -193,7 +193,7 @@ func TestPlanShowsWhatChanges(t *testing.T) {
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := newReviewedCluster(t, cmp.Or(tt.version, "v1.37.3"))
+			c := newReviewedCluster(t, cmp.Or(tt.version, "v1.37.4"))
 			tt.change(c)
 			p, name := c.plan(), "testdata/plans/"+tt.name
 			golden.Check(t, name+".txt", randomLine.ReplaceAllString(c.render(p, view.Text, false), ""))
@@ -209,7 +209,7 @@ func TestPlanShowsWhatChanges(t *testing.T) {
 }
 
 func TestPlanShowsNoSecrets(t *testing.T) {
-	c := newReviewedCluster(t, "v1.37.3")
+	c := newReviewedCluster(t, "v1.37.4")
 	c.installChart(`{"login": "old-canary", "db": {"password": "old-canary"}}`, "{db: {password: new-canary}}")
 	c.edit("kubeletConfig:", `schedulerArgs: {webhook-token: flag-canary}, kubeletConfig:`)
 	c.edit("controlPlane: {", "controlPlane: {certSANs: [api.example.com], ")
@@ -250,7 +250,7 @@ func TestPlanShowsNoSecrets(t *testing.T) {
 }
 
 func TestFirstPlanFitsAScreen(t *testing.T) {
-	c := newEmptyHosts(t, "v1.37.3")
+	c := newEmptyHosts(t, "v1.37.4")
 	p := c.plan()
 	got := c.render(p, view.Text, false)
 	head, _, _ := strings.Cut(got, "\nCluster dev: ") // The counts change with every new file.

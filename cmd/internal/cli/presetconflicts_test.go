@@ -20,7 +20,7 @@ func TestPresetConflictsAreNamed(t *testing.T) {
 		"{cni: cilium, kubeProxy: none, chart: {values: {gatewayAPI: {enabled: true}}}}": "",
 	} {
 		path := filepath.Join(t.TempDir(), "spec.yaml")
-		if err := os.WriteFile(path, []byte(phasetest.SSHSpec("v1.37.3", 1, 0, "  network: "+network+"\n")), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(phasetest.SSHSpec("v1.37.4", 1, 0, "  network: "+network+"\n")), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		c, err := spec.Load(path)

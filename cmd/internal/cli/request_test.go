@@ -33,7 +33,7 @@ type request struct {
 func newRequest(t *testing.T) *request {
 	t.Helper()
 	testenv.Commands(t, "git")
-	empty := newEmptyHosts(t, "v1.37.3")
+	empty := newEmptyHosts(t, "v1.37.4")
 	r := &request{T: t, hosts: empty.hosts, spec: empty.text, marker: filepath.Join(t.TempDir(), "marker")}
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	enterFiles(t, map[string]string{"clusters/dev.yaml": r.spec})

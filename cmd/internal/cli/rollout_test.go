@@ -17,7 +17,7 @@ import (
 
 func TestResumeCommandRepeatsWhatSelectsTheWork(t *testing.T) {
 	for line, want := range map[string]string{
-		"upgrade a.yaml --to v1.37.3 --workers a,b --pause-after w-1 --yes -o json": "clusterctl upgrade SPEC --to=v1.37.3 --workers=a --workers=b",
+		"upgrade a.yaml --to v1.37.4 --workers a,b --pause-after w-1 --yes -o json": "clusterctl upgrade SPEC --to=v1.37.4 --workers=a --workers=b",
 		"reboot a.yaml w-1 --run TOKEN=secret --if-needed --start-over":             "clusterctl reboot SPEC w-1 --if-needed --run COMMAND",
 		"up a.yaml b.yaml --fail-fast --skip-check workloads --purge":               "clusterctl up SPEC --purge",
 	} {

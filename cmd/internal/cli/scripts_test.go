@@ -37,7 +37,7 @@ func TestExampleScriptsResume(t *testing.T) {
 	c.hosts.Break(nil)
 	script(exitDone, `"outcome":"changed"`, "certificates.sh", "1d")
 
-	c.edit("v1.36.8", "v1.37.3")
+	c.edit("v1.36.8", "v1.37.4")
 	script(exitDeadline, `"remainingHosts":["cp-1","worker-1","worker-2"]`, "upgrade.sh", bin+work, past)
 	c.hosts.Break(func() {})
 	script(exitFailed, `"outcome":"failed"`, "upgrade.sh", bin+work)
@@ -46,7 +46,7 @@ func TestExampleScriptsResume(t *testing.T) {
 }
 
 func TestDiagnosesAcceptSeveralSpecs(t *testing.T) {
-	c := newEmptyHosts(t, "v1.37.3")
+	c := newEmptyHosts(t, "v1.37.4")
 	if code, _, errOut := runCLI(t, "up", c.path, "--yes"); code != 0 {
 		t.Fatal(errOut)
 	}

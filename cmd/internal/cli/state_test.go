@@ -57,7 +57,7 @@ func newOfflineCluster(t *testing.T) *offlineCluster {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {insecureHostKey: true, user: root, keyPath: %s/key}}
   controlPlane: {endpoint: api.invalid, hosts: [{name: cp-1, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.1}]}
 `, dir, rejectingHost(t))}
@@ -67,7 +67,7 @@ spec:
 	inv, err := static.New().Inventory(t.Context(), loaded)
 	noError(t, err)
 	dev := c.state()
-	built, err := sim.WriteBundle(t.TempDir(), "v1.37.3", "amd64") // The state records it; the cache stays empty.
+	built, err := sim.WriteBundle(t.TempDir(), "v1.37.4", "amd64") // The state records it; the cache stays empty.
 	noError(t, err)
 	prepared, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: loaded, Inventory: inv, State: dev, Bundle: built, Now: time.Now(), Rand: rand.Reader})
 	noError(t, err, prepared.Save(dev))
@@ -128,7 +128,7 @@ func TestStateMigrateFollowsTheGuide(t *testing.T) {
 
 	c.edit(inBucket("first"))
 	for _, line := range []string{
-		"plan SPEC", "up SPEC --yes", "status SPEC", "doctor SPEC", "down SPEC --yes", "upgrade SPEC --yes", "upgrade plan SPEC --to v1.37.3", "etcd backups SPEC",
+		"plan SPEC", "up SPEC --yes", "status SPEC", "doctor SPEC", "down SPEC --yes", "upgrade SPEC --yes", "upgrade plan SPEC --to v1.37.4", "etcd backups SPEC",
 		"kubeconfig SPEC", "certs check SPEC", "ssh SPEC cp-1",
 	} {
 		c.expect(line, exitUsage, "the state is still in", "clusterctl state migrate SPEC")

@@ -50,7 +50,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 			"same command again.",
 		Example: "  clusterctl upgrade plan cluster.yaml\n" +
 			"  clusterctl upgrade cluster.yaml --yes\n" +
-			"  clusterctl upgrade cluster.yaml --to v1.37.3 --control-plane-only\n" +
+			"  clusterctl upgrade cluster.yaml --to v1.38.0 --control-plane-only\n" +
 			"  clusterctl upgrade cluster.yaml --workers default --max-unavailable 25%\n" +
 			"  clusterctl upgrade cluster.yaml --pause-after worker-1 --drain-timeout 10m --stuck-budget skip",
 		Args: cobra.ExactArgs(1),
@@ -83,7 +83,7 @@ func newUpgradePlanCommand(o *clusterOptions, f *upgradeFlags) *cobra.Command {
 			"With --rehearse, also runs the current and the target control plane on isolated copies of a new etcd\n" +
 			"snapshot. Reports components that fail, objects that become unreadable and workloads that would\n" +
 			"restart, and then exits with 7. This requires Linux and the bundles of both versions.",
-		Example: "  clusterctl upgrade plan cluster.yaml\n  clusterctl upgrade plan cluster.yaml --to v1.37.3 -o json\n" +
+		Example: "  clusterctl upgrade plan cluster.yaml\n  clusterctl upgrade plan cluster.yaml --to v1.38.0 -o json\n" +
 			"  clusterctl upgrade plan cluster.yaml --rehearse -o markdown",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -36,14 +36,14 @@ func TestUpgradeFlagsThatMakeNoSense(t *testing.T) {
 }
 
 func TestUpgradeFlagsTakeTheSpecsPlace(t *testing.T) {
-	path := writeSpec(t, "cluster.yaml", "version: v1.37.3", "version: v1.36.8")
+	path := writeSpec(t, "cluster.yaml", "version: v1.37.4", "version: v1.36.8")
 	o := &clusterOptions{ctx: t.Context()}
-	f := &upgradeFlags{to: "1.37.3", unavailable: "25%", stuck: "skip", pools: []string{"default"}}
+	f := &upgradeFlags{to: "1.37.4", unavailable: "25%", stuck: "skip", pools: []string{"default"}}
 	s, err := o.openUpgrade(path, f, f.to)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := s.Spec.Spec; got.Kubernetes.Version != "v1.37.3" || got.UpgradePolicy.MaxUnavailable != "25%" || got.UpgradePolicy.StuckBudget != "skip" || got.UpgradePolicy.DrainTimeout != "5m" {
+	if got := s.Spec.Spec; got.Kubernetes.Version != "v1.37.4" || got.UpgradePolicy.MaxUnavailable != "25%" || got.UpgradePolicy.StuckBudget != "skip" || got.UpgradePolicy.DrainTimeout != "5m" {
 		t.Errorf("spec %s, policy %+v", got.Kubernetes.Version, got.UpgradePolicy)
 	}
 	if s.intent.Instead != "v1.36.8" {

@@ -30,7 +30,7 @@ import (
 	"clusterctl/e2e/world"
 )
 
-var versions = [2]string{"v1.36.8", "v1.37.3"}
+var versions = [2]string{"v1.36.8", "v1.37.4"}
 
 // site runs the CLI in this process.
 type site struct {

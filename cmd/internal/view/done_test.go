@@ -50,8 +50,8 @@ func TestDoneNamesAKubeconfigThatWorks(t *testing.T) {
 
 func TestAPausedUpgradeContinuesToTheSameVersion(t *testing.T) {
 	var b strings.Builder
-	err := NewOutput(&b, Text).Paused(Paused{Cluster: "dev", After: "cp-1", Spec: "dev.yaml", To: "v1.37.3"})
-	if err != nil || !strings.HasSuffix(b.String(), "clusterctl upgrade dev.yaml --to v1.37.3\n") {
+	err := NewOutput(&b, Text).Paused(Paused{Cluster: "dev", After: "cp-1", Spec: "dev.yaml", To: "v1.37.4"})
+	if err != nil || !strings.HasSuffix(b.String(), "clusterctl upgrade dev.yaml --to v1.37.4\n") {
 		t.Errorf("error %v, text %q", err, b.String())
 	}
 }

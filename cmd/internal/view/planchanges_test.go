@@ -44,7 +44,7 @@ func TestIncompleteImpactPromisesNothing(t *testing.T) {
 }
 
 func TestFirstPlanOfALargeCloudClusterFitsAScreen(t *testing.T) {
-	p := Plan{Cluster: "dev", FullCommand: "clusterctl plan dev.yaml --full", Impact: &Impact{NewCluster: true, Version: "v1.37.3"}}
+	p := Plan{Cluster: "dev", FullCommand: "clusterctl plan dev.yaml --full", Impact: &Impact{NewCluster: true, Version: "v1.37.4"}}
 	for _, kind := range []string{"network", "subnet", "firewall rule", "load balancer", "address", "policy", "role", "gateway", "route", "key pair"} {
 		p.Provider = append(p.Provider, slices.Repeat([]Change{{Verb: Create, Kind: kind}}, 2)...)
 	}

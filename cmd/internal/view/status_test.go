@@ -13,13 +13,13 @@ func exampleStatus() Status {
 	return Status{
 		At:                at,
 		Cluster:           "dev",
-		KubernetesVersion: "v1.37.3",
-		UnfinishedRun:     "upgrade to v1.37.3, begun 2026-03-01 10:12, stopped in phase apiserver",
+		KubernetesVersion: "v1.37.4",
+		UnfinishedRun:     "upgrade to v1.37.4, begun 2026-03-01 10:12, stopped in phase apiserver",
 		ProvenRestore:     &ProvenRestore{"cp-2", at.Add(-6 * time.Hour), 41, 12345},
 		UnattendedUntil:   at.Add(540 * 24 * time.Hour), Rotations: []string{"service-account"},
 		Hosts: []HostStatus{
-			{"cp-1", "control-plane", "10.89.0.2", "yes", "Ready", "ok", "v1.37.3", "v1.37.3", "apiserver", at.Add(364*24*time.Hour + time.Hour), []ComponentVersion{{"etcd", "v3.7.5", "v3.7.5", "v3.7.5"}}, true, false},
-			{"cp-2", "control-plane", "10.89.0.3", "yes", "NotReady", "2 faults", "v1.37.3", "v1.36.4", "etcd-peer", at.Add(-30 * time.Hour), []ComponentVersion{{"kubelet", "v1.36.4, v1.37.3", "v1.36.4", "v1.37.3"}}, false, false},
+			{"cp-1", "control-plane", "10.89.0.2", "yes", "Ready", "ok", "v1.37.4", "v1.37.4", "apiserver", at.Add(364*24*time.Hour + time.Hour), []ComponentVersion{{"etcd", "v3.7.5", "v3.7.5", "v3.7.5"}}, true, false},
+			{"cp-2", "control-plane", "10.89.0.3", "yes", "NotReady", "2 faults", "v1.37.4", "v1.36.4", "etcd-peer", at.Add(-30 * time.Hour), []ComponentVersion{{"kubelet", "v1.36.4, v1.37.4", "v1.36.4", "v1.37.4"}}, false, false},
 			{"worker-1", "worker", "worker-1.some.long.domain.example.org", "dial tcp 10.89.0.4:22: connect: connection refused", "", "", "", "", "", time.Time{}, nil, false, false},
 		},
 		Etcd: []EtcdMember{
@@ -63,13 +63,13 @@ func TestProof(t *testing.T) {
 }
 
 func TestStatusOfNothingYet(t *testing.T) {
-	s := Status{At: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Cluster: "dev", KubernetesVersion: "v1.37.3"}
+	s := Status{At: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Cluster: "dev", KubernetesVersion: "v1.37.4"}
 	goldens(t, "status-empty", func(o Output) error { return o.Status(s) }, "txt", "json")
 }
 
 func TestAnUpgradedHostShowsOnlyItsVersion(t *testing.T) {
-	for running, want := range map[string]string{"v1.37.3": "v1.37.3", "v1.36.8": "v1.36.8, v1.37.3 (runs v1.36.8)"} {
-		if got := versionCell("v1.36.8, v1.37.3", running); got != want {
+	for running, want := range map[string]string{"v1.37.4": "v1.37.4", "v1.36.8": "v1.36.8, v1.37.4 (runs v1.36.8)"} {
+		if got := versionCell("v1.36.8, v1.37.4", running); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -8,12 +8,12 @@ import (
 func TestUpgradeAsText(t *testing.T) {
 	var b strings.Builder
 	err := NewOutput(&b, Text).Upgrade(Upgrade{
-		Cluster: "dev", Versions: []string{"v1.37.3"},
+		Cluster: "dev", Versions: []string{"v1.37.4"},
 		Components: []ComponentChange{{"etcd", []string{"v3.6.18", "v3.7.5"}, "v3.7.5"}},
 		Stages:     []Stage{{"etcd", []string{"etcd"}, [][]string{{"cp-1"}, {"cp-3"}}, false}, {"nodes", []string{"kubelet", "kube-proxy"}, [][]string{{"w-1", "w-2"}}, true}},
 		Disruption: []string{"pods of w-1 and w-2 are moved"},
 	})
-	want := `Cluster dev: upgrade to Kubernetes v1.37.3
+	want := `Cluster dev: upgrade to Kubernetes v1.37.4
 
 COMPONENT  RUNNING          DESIRED
 etcd       v3.6.18, v3.7.5  v3.7.5

@@ -40,7 +40,7 @@ func TestInlineValuesEqualAValuesFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := spec.Parse("c.yaml", []byte(`{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: a}, spec: {kubernetes: {version: v1.37.3},
+		c, err := spec.Parse("c.yaml", []byte(`{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: a}, spec: {kubernetes: {version: v1.37.4},
   provider: {local: {}}, controlPlane: {replicas: 1}, addons: {charts: [{name: a, chart: ./a, values: `+values+`}]}}}`))
 		if err != nil {
 			t.Fatal(err)

@@ -103,7 +103,7 @@ func (h *hub) push(t *testing.T, name string) spec.Chart {
 
 // pull returns the objects of a chart.
 func pull(ctx context.Context, cache string, c spec.Chart) (string, error) {
-	objects, err := source.Reader{Kubernetes: "v1.37.3", Cache: cache}.Chart(ctx, c)
+	objects, err := source.Reader{Kubernetes: "v1.37.4", Cache: cache}.Chart(ctx, c)
 	if err != nil {
 		return "", err
 	}

@@ -27,7 +27,7 @@ import (
 	"clusterctl/components/resource"
 )
 
-const version = "v1.37.3"
+const version = "v1.37.4"
 
 // small is a bundle of one program and one image.
 func small(t *testing.T, arch string) *bundle.Bundle {
@@ -146,7 +146,7 @@ func TestWhatNobodyVouchesForIsRefused(t *testing.T) {
 		"of somebody else":         {"foreign", version, "arm64", Trust{Key: key.Public()}, "the bundle's signature does not match the trusted public key"},
 		"of whom it is":            {"foreign", version, "arm64", Trust{Key: other.Public()}, ""},
 		"for another architecture": {"unsigned", version, "arm64", Trust{Digest: root}, "there is no bundle for arm64, only for amd64"},
-		"of another version":       {"unsigned", "v1.36.8", "amd64", Trust{Digest: root}, "the bundle has Kubernetes v1.37.3 for amd64"},
+		"of another version":       {"unsigned", "v1.36.8", "amd64", Trust{Digest: root}, "the bundle has Kubernetes v1.37.4 for amd64"},
 		"with its digest":          {"unsigned", version, "amd64", Trust{Digest: root}, ""},
 		"that is not what it was":  {"foreign", version, "arm64", Trust{Digest: root}, "bundle digest mismatch"},
 		"that is not there":        {"nowhere", version, "amd64", Trust{Digest: root}, "not found"},

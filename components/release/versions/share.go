@@ -59,9 +59,8 @@ const cloudController = "components/cloudcontroller/build/"
 // optional part.
 const autoscaler = "components/autoscaler/build/"
 
-// schedulerTypes is not shared. The CLI compiles only one small package of it, and a change to the go.mod file of Kubernetes
-// changes its binaries, which restarts them on every cluster.
-const schedulerTypes = "k8s.io/kube-scheduler"
+// apiLibrary tells which minor version of Kubernetes a module is made for.
+const apiLibrary = "k8s.io/apimachinery"
 
 // follow gives each cloud controller the versions that Kubernetes of its minor version is built with, of all that both are
 // made of.
@@ -99,9 +98,9 @@ func follow() error {
 
 var replaced = regexp.MustCompile(`(?s)\nreplace \(\n.*?\n\)\n`)
 
-// disagreements gives by the directory of a go.mod which libraries it names at an older version than another one does, with
-// the newest. Libraries are what this program and Kubernetes are both made of. A library that Kubernetes pins is not shared:
-// it is reported with the pinned version if Kubernetes is built with another.
+// disagreements returns, by module directory, the libraries that the module requires at an older version than another
+// module, with the newest version. It considers the libraries that both the CLI and the default Kubernetes version use.
+// A library that Kubernetes pins is not shared: it is reported with the pinned version if Kubernetes is built with another.
 func disagreements(root string) (map[string]map[string]string, error) {
 	r, err := release.For(release.Supported()[0])
 	if err != nil {
@@ -111,21 +110,15 @@ func disagreements(root string) (map[string]map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	kube, _ := r.Component("kubernetes")
-	modules := map[string]map[string]string{}
-	for _, c := range append([]release.Component{{Dir: "."}}, r.Components...) {
-		if modules[c.Dir], err = required(path.Join(root, c.Dir, "go.mod")); err != nil {
-			return nil, err
-		}
+	modules, err := sharingModules(root, r)
+	if err != nil {
+		return nil, err
 	}
+	kube, _ := r.Component("kubernetes")
 	ours, theirs, newest := modules["."], modules[kube.Dir], map[string]string{}
-	for dir, libraries := range modules {
-		if !shares(libraries, theirs) || strings.HasPrefix(dir, cloudController) || strings.HasPrefix(dir, autoscaler) {
-			delete(modules, dir)
-			continue
-		}
+	for _, libraries := range modules {
 		for library, v := range libraries {
-			if pins[library] == "" && library != schedulerTypes && ours[library] != "" && theirs[library] != "" && (newest[library] == "" || older(newest[library], v)) {
+			if pins[library] == "" && ours[library] != "" && theirs[library] != "" && (newest[library] == "" || older(newest[library], v)) {
 				newest[library] = v
 			}
 		}
@@ -148,11 +141,42 @@ func disagreements(root string) (map[string]map[string]string, error) {
 	return out, nil
 }
 
-// shares tells whether a module can have the libraries of Kubernetes: small ones have none of the large ones, and what is
-// made for another minor version of Kubernetes has its own.
-func shares(libraries, kubernetes map[string]string) bool {
-	const large, api = "google.golang.org/protobuf", "k8s.io/apimachinery"
-	return libraries[large] != "" && (libraries[api] == "" || minor(libraries[api]) == minor(kubernetes[api]))
+// sharingModules returns the requirements of the modules that share libraries, by directory: the CLI, the components of a
+// release, and the Kubernetes version whose client the CLI uses. Helm can hold that client at an older minor version, so
+// the libraries of the Kubernetes project are left out.
+func sharingModules(root string, r release.Release) (map[string]map[string]string, error) {
+	cli, err := required(path.Join(root, "go.mod"))
+	if err != nil {
+		return nil, err
+	}
+	client, err := release.For("v1" + strings.TrimPrefix(cli[apiLibrary], "v0"))
+	if err != nil {
+		return nil, err
+	}
+	kube, _ := client.Component("kubernetes")
+	modules := map[string]map[string]string{".": cli}
+	for _, c := range append([]release.Component{kube}, r.Components...) {
+		libraries, err := required(path.Join(root, c.Dir, "go.mod"))
+		if err != nil {
+			return nil, err
+		}
+		if shares(libraries, cli[apiLibrary]) && !strings.HasPrefix(c.Dir, cloudController) && !strings.HasPrefix(c.Dir, autoscaler) {
+			modules[c.Dir] = libraries
+		}
+	}
+	for _, libraries := range modules {
+		maps.DeleteFunc(libraries, func(library, _ string) bool {
+			return strings.HasPrefix(library, "k8s.io/") || strings.HasPrefix(library, "sigs.k8s.io/")
+		})
+	}
+	return modules, nil
+}
+
+// shares reports whether a module can share libraries with the CLI. A small module has none of the large ones, and a module
+// for a Kubernetes version before the CLI's client keeps its own.
+func shares(libraries map[string]string, client string) bool {
+	const large = "google.golang.org/protobuf"
+	return libraries[large] != "" && (libraries[apiLibrary] == "" || minor(libraries[apiLibrary]) >= minor(client))
 }
 
 func minor(v string) int { return release.Minor(version.Must(version.NewVersion(v))) }

@@ -29,7 +29,7 @@ func compare(name, live, want string) string {
 	return describe(File([]byte(live), resource.File{Path: "/etc/" + name, Content: []byte(want)}))
 }
 
-const service = "[Service]\nRestartSec=1s\nExecStart=/opt/k/v1.37.3/kube-apiserver \\\n  --authorization-mode=Node,RBAC \\\n  --v=2\n"
+const service = "[Service]\nRestartSec=1s\nExecStart=/opt/k/v1.37.4/kube-apiserver \\\n  --authorization-mode=Node,RBAC \\\n  --v=2\n"
 
 func TestFileChanges(t *testing.T) {
 	edited := func(from, to string) string { return strings.Replace(service, from, to, 1) }
@@ -41,7 +41,7 @@ func TestFileChanges(t *testing.T) {
 		{"a.service", edited("--v=2", "--v=2 --token-auth-file=/etc/tokens.csv"), service, "remove --token-auth-file [/etc/tokens.csv] []"},
 		{"a.service", edited("--v=2", "--v=2 --feature-gates=ServiceAccountTokenJTI=true,InPlaceResize=false"), service,
 			"remove --feature-gates [ServiceAccountTokenJTI=true,InPlaceResize=false] []"},
-		{"a.service", edited("v1.37.3", "v1.36.8"), service, "change ExecStart [/opt/k/v1.36.8/kube-apiserver] [/opt/k/v1.37.3/kube-apiserver]"},
+		{"a.service", edited("v1.37.4", "v1.36.8"), service, "change ExecStart [/opt/k/v1.36.8/kube-apiserver] [/opt/k/v1.37.4/kube-apiserver]"},
 		{"a.service", edited("1s", "5s") + "# by hand\n", service, "remove  [# by hand] []\nremove  [RestartSec=5s] []\nadd  [] [RestartSec=1s]"},
 		{"a.service", service + "Environment=HTTPS_PROXY=http://jo:pw@proxy.example:3128 GOGC=50\n", service,
 			"remove  [Environment=HTTPS_PROXY=http://(hidden)@proxy.example:3128 GOGC=50] []"},

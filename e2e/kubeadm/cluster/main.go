@@ -33,7 +33,7 @@ func main() {
 func run(ctx context.Context, args []string) error {
 	o := kubeadm.Options{Log: slog.Default()}
 	flags := flag.NewFlagSet("cluster create|destroy DIR", flag.ExitOnError)
-	flags.StringVar(&o.Version, "kubernetes", "v1.36.8", "Kubernetes `version`")
+	flags.StringVar(&o.Version, "kubernetes", "v1.37.4", "Kubernetes `version`")
 	flags.IntVar(&o.ControlPlanes, "control-planes", 1, "`number` of control-plane nodes")
 	flags.IntVar(&o.Workers, "workers", 1, "`number` of workers")
 	flags.BoolVar(&o.ExternalEtcd, "external-etcd", false, "run etcd on a dedicated host")

@@ -2,7 +2,7 @@ apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.38.0}
   controlPlane: {replicas: 1, endpoint: api.example.test}
   addons: {storage: cloud}
   workers: [{name: web, replicas: 1}]

@@ -2,7 +2,7 @@ apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3, podSecurity: privileged}
+  kubernetes: {version: v1.38.0, podSecurity: privileged}
   controlPlane: {replicas: 1}
   addons: {metrics: none}
   registries:

@@ -4,7 +4,7 @@ apiVersion: clusterctl/v1alpha1
 kind: Cluster
 spec:
   kubernetes:
-    version: v1.37.3
+    version: v1.38.0
 
   # Push a signed bundle for each version before you change kubernetes.version.
   bundle:

@@ -55,7 +55,7 @@ func TestOpenAdoptionRefusesWhatPreventsARollback(t *testing.T) {
 		"removal":                        {withoutWorker(0), "hosts cannot be added, removed, replaced"},
 		"rollback without a dead worker": {withoutWorker(cluster.RollBack), ""},
 		"upgrade": {func(in *Input) { in.Cluster.Spec.Spec.Kubernetes.Version = phasetest.NewVersion },
-			"spec.kubernetes.version cannot change from v1.36.8 to v1.37.3 while the adoption is open; revert the change until the adoption is closed; "},
+			"spec.kubernetes.version cannot change from v1.36.8 to v1.37.4 while the adoption is open; revert the change until the adoption is closed; "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := adoptedCluster(t)

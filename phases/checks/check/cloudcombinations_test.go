@@ -75,7 +75,7 @@ func (c combination) parse() (*spec.Cluster, error) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   controlPlane: {replicas: 1}
   provider: {%s: {%s}}
   network: {cni: %s, kubeProxy: %s}

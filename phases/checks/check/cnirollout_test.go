@@ -50,7 +50,7 @@ func TestCNIRolloutNamesChangesThatReachAllNodes(t *testing.T) {
 		"no agent is ready":  {"cni: cilium", []resource.Resource{agent}, "spec.volumes", 0, false, ""},
 		"an operator's pods": {"cni: calico", []resource.Resource{installation}, "", 3, false, "operator controls DaemonSet calico-system/calico-node and clusterctl cannot hold it"},
 	} {
-		model := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 2, "  network: {"+c.network+"}\n"), phasetest.NewSecrets(t))
+		model := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 2, "  network: {"+c.network+"}\n"), phasetest.NewSecrets(t))
 		model = phasetest.Resolve(t, model, cluster.Snapshot{Agent: &appsv1.DaemonSetStatus{NumberReady: c.ready}})
 		a := addon.Addon{Title: "cni", Own: true, Objects: c.objects}
 		model.Rendered, model.Facts = []addon.Addon{a}, resource.Facts{c.objects[0].Key(): {Exists: true, PodChanges: c.keys}}

@@ -77,7 +77,7 @@ func TestCloudIntegrationNeedsAChoiceForCredentialsAndMirrors(t *testing.T) {
 		gcp + ", network: {cni: cilium}": {"error: if no pod needs these credentials, set spec.provider.gcp.metadataAccess: deny; to keep them, set it to allow"},
 		aws + mirror:                     {"error: add the image to the mirror and set spec.addons.cloudStorage.healthCheck: true; to run without it, set it to false"},
 	} {
-		s, err := spec.Parse("spec.yaml", []byte("{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3}, controlPlane: {replicas: 1}, "+fields+"}}"))
+		s, err := spec.Parse("spec.yaml", []byte("{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.4}, controlPlane: {replicas: 1}, "+fields+"}}"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -74,7 +74,7 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 			if c.path != "" {
 				answers[c.path] = c.answer
 			}
-			value := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 0, `  authentication:
+			value := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 0, `  authentication:
     jwt: [{issuer: {url: "https://example.com", audiences: [k8s], certificateAuthorityPath: ca.crt}, claimMappings: {username: {claim: email}}}]
     webhook: {configPath: hook}
   authorization: {webhooks: [{name: corp, configPath: hook}]}

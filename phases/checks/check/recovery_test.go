@@ -18,7 +18,7 @@ func TestUnrelatedWorkerErrorsDoNotBlockRecovery(t *testing.T) {
 	for _, name := range []string{"w-1", "w-2", "w-new"} {
 		in.Cluster.Inventory.Hosts = append(in.Cluster.Inventory.Hosts, inventory.Host{Name: name, Role: inventory.Worker})
 	}
-	kubelet := map[string]string{"kubelet": "v1.37.3"}
+	kubelet := map[string]string{"kubelet": "v1.37.4"}
 	in.Cluster.Running = cluster.Versions{"cp-1": kubelet, "w-1": kubelet, "w-2": kubelet}
 	for _, c := range []struct {
 		op          Operation

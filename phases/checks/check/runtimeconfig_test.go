@@ -7,7 +7,7 @@ import (
 
 func TestRuntimeConfigWarnsAboutRemovedAPIs(t *testing.T) {
 	const config = "api/all=true,apps/v1=true,batch/v1beta1=false,resource.k8s.io/v1beta1=true"
-	if got := unservedAPIs("v1.37.3", config); len(got) > 0 {
+	if got := unservedAPIs("v1.37.4", config); len(got) > 0 {
 		t.Errorf("1.37 serves every enabled API: %+v", got)
 	}
 	got := unservedAPIs("v1.38.0-rc.0", config)

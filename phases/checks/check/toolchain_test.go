@@ -8,12 +8,12 @@ import (
 )
 
 func TestToolchainOfAnEarlierBundleIsReported(t *testing.T) {
-	found := outdatedToolchain("v1.37.3", "go1.26.8", "clusterctl bundle build")
+	found := outdatedToolchain("v1.37.4", "go1.26.8", "clusterctl bundle build")
 	if len(found) != 1 || found[0].Blocks() || !strings.HasSuffix(found[0].Text(), `; rebuild the bundle, after which "up" restarts the components: clusterctl bundle build`) {
 		t.Errorf("got %v", found)
 	}
 	for _, used := range []string{release.GoToolchain(), ""} {
-		if found := outdatedToolchain("v1.37.3", used, ""); len(found) > 0 {
+		if found := outdatedToolchain("v1.37.4", used, ""); len(found) > 0 {
 			t.Errorf("%q: got %v", used, found)
 		}
 	}

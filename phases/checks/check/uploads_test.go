@@ -19,7 +19,7 @@ import (
 // TestOnlyWhatAPlanSendsIsHeldAgainstIt: both programs are gone from the store, and one is on the hosts already.
 func TestOnlyWhatAPlanSendsIsHeldAgainstIt(t *testing.T) {
 	dir := t.TempDir()
-	m := bundle.Manifest{Schema: bundle.Schema, Kubernetes: "v1.37.3", OS: "linux", Arch: "amd64"}
+	m := bundle.Manifest{Schema: bundle.Schema, Kubernetes: "v1.37.4", OS: "linux", Arch: "amd64"}
 	for _, name := range []string{"runc", "etcd"} {
 		sum := resource.Sum([]byte(name))
 		m.Artifacts = append(m.Artifacts, bundle.Artifact{Name: name, Kind: release.Binary, SHA256: sum})
@@ -28,14 +28,14 @@ func TestOnlyWhatAPlanSendsIsHeldAgainstIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	home := filepath.Join(dir, "v1.37.3-linux-amd64")
+	home := filepath.Join(dir, "v1.37.4-linux-amd64")
 	if err := os.Mkdir(home, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(home, "manifest.json"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b, err := bundle.Open(dir, "v1.37.3", "linux", "amd64")
+	b, err := bundle.Open(dir, "v1.37.4", "linux", "amd64")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestOnlyWhatAPlanSendsIsHeldAgainstIt(t *testing.T) {
 	planned := []engine.Planned{{Waves: []engine.PlannedWave{{Batches: []plan.Batch{batch}}}}}
 	found := check.Unsendable(planned, b)
 	if len(found) != 1 || found[0].Severity != finding.SeverityError || !strings.HasPrefix(found[0].Message, "the bundle's copy of runc ") ||
-		!strings.Contains(string(found[0].Remedy), "clusterctl bundle build --kubernetes v1.37.3") {
+		!strings.Contains(string(found[0].Remedy), "clusterctl bundle build --kubernetes v1.37.4") {
 		t.Errorf("findings %+v, want one of runc", found)
 	}
 	if found := check.Unsendable(nil, b); len(found) > 0 {

@@ -29,7 +29,7 @@ func TestDropIns(t *testing.T) {
 	runs := func(damage func(*Input)) func(*Input) {
 		return func(in *Input) {
 			damage(in)
-			onW1(func(r *observe.Report) { r.Running = map[string]string{"kubelet": "v1.37.3"} })(in)
+			onW1(func(r *observe.Report) { r.Running = map[string]string{"kubelet": "v1.37.4"} })(in)
 		}
 	}
 	condition := merged(own, "", "ConditionPathExists", "/mnt/data", "kubelet.service")

@@ -33,7 +33,7 @@ func TestSELinuxIsRefusedOnlyWithoutAContainerPolicy(t *testing.T) {
 		{"an older cluster opts in", older("manage"), nil},
 		{"components already run", func(in *Input) {
 			older("")(in)
-			onW1(func(r *observe.Report) { r.Running = map[string]string{"kubelet": "v1.37.3"} })(in)
+			onW1(func(r *observe.Report) { r.Running = map[string]string{"kubelet": "v1.37.4"} })(in)
 		}, w1Warning("selinux")},
 	})
 	if got := installContainerPolicy(machine{report: observe.Report{OS: map[string]string{"ID": "rhel"}}}); got != "install the package container-selinux on the host" {

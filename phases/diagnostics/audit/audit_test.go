@@ -67,7 +67,7 @@ func exitCode(err error) int {
 }
 
 func TestAudit(t *testing.T) {
-	base := Request{Binaries: []Binary{strippedProgram(t)}, Kubernetes: "v1.37.3", Spec: "prod.yaml", Database: testDatabase(t), MaxAge: 48 * time.Hour, Now: today}
+	base := Request{Binaries: []Binary{strippedProgram(t)}, Kubernetes: "v1.37.4", Spec: "prod.yaml", Database: testDatabase(t), MaxAge: 48 * time.Hour, Now: today}
 	run := func(t *testing.T, edit func(*Request)) Report {
 		t.Helper()
 		r := base
@@ -90,7 +90,7 @@ func TestAudit(t *testing.T) {
 		if !slices.Equal(got, want) || exitCode(report.Verdict()) != ExitFindings {
 			t.Errorf("findings %q, verdict %v", got, report.Verdict())
 		}
-		if want := []string{"GOTOOLCHAIN=go1.99.2 clusterctl bundle build --kubernetes v1.37.3 --arch amd64", "clusterctl up prod.yaml"}; !slices.Equal(report.Commands, want) {
+		if want := []string{"GOTOOLCHAIN=go1.99.2 clusterctl bundle build --kubernetes v1.37.4 --arch amd64", "clusterctl up prod.yaml"}; !slices.Equal(report.Commands, want) {
 			t.Errorf("commands %q, want %q", report.Commands, want)
 		}
 	})

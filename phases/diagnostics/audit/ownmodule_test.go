@@ -52,7 +52,7 @@ func TestAMissingMatchIsNotACleanResult(t *testing.T) {
 		"upstream's pause":   {"pause", "", []byte("C"), 0, "was not checked"},
 	} {
 		b := Binary{Component: c.component, Version: c.version, Name: "program", Hosts: []string{"cp-1"}, read: func(context.Context) ([]byte, error) { return c.program, nil }}
-		report, err := Run(t.Context(), Request{Binaries: []Binary{b}, Kubernetes: "v1.37.3", Database: db, MaxAge: 48 * time.Hour, Now: today})
+		report, err := Run(t.Context(), Request{Binaries: []Binary{b}, Kubernetes: "v1.37.4", Database: db, MaxAge: 48 * time.Hour, Now: today})
 		if err != nil || exitCode(report.Verdict()) != c.code || !strings.Contains(fmt.Sprint(report), c.says) {
 			t.Errorf("%s: error %v, verdict %v, report %+v", name, err, report.Verdict(), report)
 		}

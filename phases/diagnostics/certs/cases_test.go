@@ -129,7 +129,7 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 		}
 	}
 	r = newRig(t, time.Now())
-	r.wants(strings.Replace(text, "{version: v1.37.3}", "{version: v1.37.3, encryption: aescbc}", 1))
+	r.wants(strings.Replace(text, "{version: v1.37.4}", "{version: v1.37.4, encryption: aescbc}", 1))
 	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml on the hosts does not match your spec and clusterctl's saved state")
 	if do := string(report.Findings[0].Remedy); do != "review the changes before \"up\" overwrites this file: clusterctl plan "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)

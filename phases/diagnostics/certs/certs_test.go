@@ -40,7 +40,7 @@ const (
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {ssh: {}}
   controlPlane:
     hosts: [{name: cp-1, address: 192.0.2.11}, {name: cp-2, address: 192.0.2.12}, {name: cp-3, address: 192.0.2.13}]

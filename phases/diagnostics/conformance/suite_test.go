@@ -19,7 +19,7 @@ S
 ------------------------------
 • [5.303 seconds]
 [sig-apps] Job should run a job to completion [Conformance] [sig-apps, Conformance]
-k8s.io/kubernetes@v1.37.3/test/e2e/apps/job.go:200
+k8s.io/kubernetes@v1.37.4/test/e2e/apps/job.go:200
 
   Timeline >>
   STEP: Ensuring job reaches completions
@@ -94,7 +94,7 @@ func TestResultsNameWhatFailedWithTheReason(t *testing.T) {
 }
 
 func TestABundleWithoutTheSuiteSaysHowToBuildIt(t *testing.T) {
-	b := &bundle.Bundle{Manifest: bundle.Manifest{Kubernetes: "v1.37.3", Arch: "amd64"}}
+	b := &bundle.Bundle{Manifest: bundle.Manifest{Kubernetes: "v1.37.4", Arch: "amd64"}}
 	if err := Programs(t.TempDir()).Link(b); err == nil || !strings.Contains(err.Error(), "rebuild the bundle with the conformance tests: ") {
 		t.Errorf("error %v", err)
 	}

@@ -21,7 +21,7 @@ func TestSecretHostFilesAreNotInSupportBundles(t *testing.T) {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {local: {}}
   host: {files: [{path: /etc/a, secret: true, content: "color canary1\nsize: canary3\n"}]}
   controlPlane: {replicas: 1}

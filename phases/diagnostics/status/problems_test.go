@@ -31,7 +31,7 @@ func lines(faults []finding.Finding) []string {
 
 func TestUnitsThatDoNotRunAndAnAddressThatIsGoneAreNamed(t *testing.T) {
 	h := inventory.Host{Name: "cp-2", Address: netip.MustParseAddr("192.0.2.12")}
-	const units = "disk /opt/clusterctl/kubernetes/v1.37.3/\nrunning kubelet.service /opt/clusterctl/kubernetes/v1.37.3/kubernetes\n"
+	const units = "disk /opt/clusterctl/kubernetes/v1.37.4/\nrunning kubelet.service /opt/clusterctl/kubernetes/v1.37.4/kubernetes\n"
 	for text, want := range map[string][]string{
 		units + "2: eth0    inet 192.0.2.12/24 scope global eth0\n":                                 nil,
 		units + "down flanneld.service inactive\n2: eth0    inet 192.0.2.12/24 scope global eth0\n": {"cp-2: flanneld.service is inactive"},

@@ -166,14 +166,14 @@ func TestANodeThatRunsOutOfSomethingIsNamed(t *testing.T) {
 func TestAHostIsAskedOnceHowItIs(t *testing.T) {
 	h := hosttest.NewFake("cp-1")
 	e := env(t, h)
-	h.Handle(hosttest.Print("running kubelet /opt/clusterctl/kubernetes/v1.37.3/kubernetes\nId=kubelet.service\nActiveState=active\nNRestarts=5\n\n"+
+	h.Handle(hosttest.Print("running kubelet /opt/clusterctl/kubernetes/v1.37.4/kubernetes\nId=kubelet.service\nActiveState=active\nNRestarts=5\n\n"+
 		"invocation:kubelet.service=1796158221.5\nnow=1796158223.5\n"), "sh")
 	h.Handle(hosttest.Print("panic: bad checkpoint\nmain.main()\n"), "journalctl")
 	first := e.Cluster.Inventory.Hosts[0]
 	vitals := observe.ReadVitals(t.Context(), h, first, nil)
 	told, err := hostProblems(t.Context(), e, first, vitals), vitals.Err
 	_, got := versions(vitals)
-	if err != nil || got != "v1.37.3" || len(told) != 1 || !strings.Contains(told[0].Message, "kubelet is in a crash loop: systemd has restarted it 5 times; its last error was: \"panic: bad checkpoint") {
+	if err != nil || got != "v1.37.4" || len(told) != 1 || !strings.Contains(told[0].Message, "kubelet is in a crash loop: systemd has restarted it 5 times; its last error was: \"panic: bad checkpoint") {
 		t.Errorf("%+v, %q, %v", got, told, err)
 	}
 	if n := len(h.Commands()); n != 2 {

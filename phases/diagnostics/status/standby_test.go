@@ -14,7 +14,7 @@ import (
 
 // standbyCluster returns a model in which one worker is up to date and on standby, after a change of its entry.
 func standbyCluster(t *testing.T, change func(*scaling.Host)) *cluster.Model {
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 2, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 2, ""))
 	s.Spec.Workers[0].Autoscaling = &spec.Autoscaling{Min: 1, Max: 2}
 	c, worker := phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t)), inv.Workers()[1]
 	installed, err := c.Installation(worker, false)

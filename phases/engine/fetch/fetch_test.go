@@ -45,7 +45,7 @@ func opener(data []byte) func() (io.ReadCloser, error) {
 	return func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(data)), nil }
 }
 
-const kubernetes = "v1.37.3"
+const kubernetes = "v1.37.4"
 
 // served is a registry with a bundle of these contents.
 func served(t *testing.T, contents map[string][]byte) (transport.Place, *httptest.Server) {

@@ -49,7 +49,7 @@ func TestCNIGatesApplyOnceTheCNIIsInstalled(t *testing.T) {
 		"all agents are broken":     {cluster.Snapshot{Agent: &appsv1.DaemonSetStatus{}, Nodes: ready}, []observe.CNIConfig{{}}, "node Ready, CNI pod ready"},
 	} {
 		e := silent(t, "  network: {cni: none, kubeProxy: none, daemonSet: kube-system/agent}\n")
-		c.seen.Reports = map[string]observe.Report{"worker-1": {Running: map[string]string{"kubelet": "v1.37.3"}, CNIConfigs: c.configs}}
+		c.seen.Reports = map[string]observe.Report{"worker-1": {Running: map[string]string{"kubelet": "v1.37.4"}, CNIConfigs: c.configs}}
 		e.Cluster = phasetest.Resolve(t, e.Cluster, c.seen)
 		var got []string
 		for _, g := range gate.NodeRestarted(e, e.Cluster.Inventory.Workers()[0]) {

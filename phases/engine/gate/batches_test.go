@@ -20,8 +20,8 @@ func TestAProgramThatIsUpAndDoesNotWorkIsFoundInItsOwnBatch(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			secrets := phasetest.NewSecrets(t)
-			facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets))
-			s := phasetest.StageOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, c.lines), secrets))
+			facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, ""), secrets))
+			s := phasetest.StageOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, c.lines), secrets))
 			phasetest.ServeAt(t, s, "cp-1", components.SchedulerPort, func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path == "/readyz" {
 					http.Error(w, "[-]sched-handler-sync failed: reason withheld", http.StatusInternalServerError)

@@ -22,7 +22,7 @@ import (
 // A restore sets the Ready heartbeat back to before the kubelet's start. The Lease then decides.
 func TestRestoredNodeIsReadyIfKubeletRenewsLease(t *testing.T) {
 	started := time.Unix(1796158200, 0)
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""))
 	worker := inv.Workers()[0].Name
 	h := hosttest.NewFake(worker)
 	h.Handle(hosttest.Print("Id=kubelet.service\nActiveState=active\nNRestarts=0\nBegan=100\n\nticks=6100\ninvocation:kubelet.service=1796158200\nnow=1796158260\n"), "sh")

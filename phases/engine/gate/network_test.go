@@ -28,7 +28,7 @@ import (
 // silent returns the hands for a cluster of a control plane and a worker, from where nothing answers. Its API has these objects.
 func silent(t *testing.T, lines string, objects ...runtime.Object) *engine.Env {
 	t.Helper()
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, lines))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 1, lines))
 	e, err := engine.NewEnv(phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t)), host.NewPool(inv, func(h inventory.Host) host.Host { return hosttest.NewFake(h.Name) }), phases.Up())
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestHostPortsWhoseRulesWereFlushedAreNamed(t *testing.T) {
 
 // TestKubeletsThatAPIServersDoNotReachAreNamed, and by a control plane alone.
 func TestKubeletsThatAPIServersDoNotReachAreNamed(t *testing.T) {
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 3, 2, ""))
 	e, err := engine.NewEnv(phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t)), host.NewPool(inv, func(h inventory.Host) host.Host {
 		f := hosttest.NewFake(h.Name)
 		f.HandleDial(func(context.Context, string, string) (net.Conn, error) { return nil, syscall.EHOSTUNREACH })

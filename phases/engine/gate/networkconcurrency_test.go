@@ -44,7 +44,7 @@ func networkCondition(t *testing.T, model *cluster.Model, dial func(hostName str
 }
 
 func TestNetworkCheckRetriesOnlyFailedHosts(t *testing.T) {
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 2, "  network: {cni: none}\n"))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 2, "  network: {cni: none}\n"))
 	model := phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t))
 	leaf, _ := model.Secrets.Leaf(inv.ControlPlanes()[0].Name, pki.APIServer)
 	pair, err := tls.X509KeyPair(leaf.CertPEM, leaf.KeyPEM.Reveal())
@@ -74,7 +74,7 @@ func TestNetworkCheckRetriesOnlyFailedHosts(t *testing.T) {
 }
 
 func TestNetworkCheckLimitsConcurrentHosts(t *testing.T) {
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 99, "  network: {cni: none}\n"))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 99, "  network: {cni: none}\n"))
 	model := phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t))
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex

@@ -21,7 +21,7 @@ import (
 
 // TestTheLastPhaseAsksAHostOnceWhenItsUnitsWereStarted: whether its node is Ready since, and whether they stay.
 func TestTheLastPhaseAsksAHostOnceWhenItsUnitsWereStarted(t *testing.T) {
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""))
 	worker := inv.Workers()[0]
 	h := hosttest.NewFake(worker.Name)
 	h.Handle(hosttest.Print("Id=kubelet.service\nActiveState=active\nNRestarts=0\n\nId=flanneld.service\nActiveState=activating\nNRestarts=9\n\n"+

@@ -26,7 +26,7 @@ const canary = "hunter 2"
 func planned(t *testing.T, reader source.Reader, addons spec.Addons) ([]resource.Resource, error) {
 	t.Helper()
 	environment := map[string]string{"PASSWORD": "correct-horse", "LIST": "1,x={y}", "SPACED": canary, "BROKEN": "[" + canary}
-	reader.Kubernetes, reader.Getenv = "v1.37.3", func(name string) string { return environment[name] }
+	reader.Kubernetes, reader.Getenv = "v1.37.4", func(name string) string { return environment[name] }
 	s := &spec.Cluster{}
 	s.Spec.Addons = addons
 	own, err := addon.Own(t.Context(), s, reader, nil)

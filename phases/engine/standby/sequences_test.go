@@ -173,7 +173,7 @@ func (p *pool) event() {
 }
 
 func TestStandbySequences(t *testing.T) {
-	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 3, ""), phasetest.NewSecrets(t))
+	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 1, 3, ""), phasetest.NewSecrets(t))
 	base.Spec.Spec.Workers[0].Autoscaling = &spec.Autoscaling{Max: 3, MaxAwake: maxAwake}
 	base.Running = cluster.Versions{"cp-1": {scaling.Name: "v1.1.0"}}
 	for seed := uint64(0); seed < 100 && !t.Failed(); seed++ {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestOnlyControlPlanesCorrectTheFormatRecord(t *testing.T) {
-	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 5, ""), phasetest.NewSecrets(t))
+	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 5, ""), phasetest.NewSecrets(t))
 	for host, counts := range map[string]bool{"cp-1": true, "worker-5": false} {
 		desired, snapshot, request := troubled(base, phasetest.Installed(t, base))
 		desired.Format.Kept = release.SELinux

@@ -40,7 +40,7 @@ func troubled(base *cluster.Model, facts resource.Facts) (cluster.Desired, clust
 	for _, name := range []string{"cp-1", "cp-2", "cp-3", "worker-1", "worker-2", "worker-5"} {
 		s.Reports[name] = observe.Report{
 			Evidence: observe.Evidence{Identity: linux.IdentityFile{UID: base.Secrets.ClusterUID(), Host: name}},
-			Running:  map[string]string{"kubelet": "v1.37.3"}, Issuer: "https://" + name,
+			Running:  map[string]string{"kubelet": "v1.37.4"}, Issuer: "https://" + name,
 		}
 	}
 	for i, h := range base.Inventory.Members() {
@@ -58,7 +58,7 @@ func troubled(base *cluster.Model, facts resource.Facts) (cluster.Desired, clust
 }
 
 func TestResolveIsPure(t *testing.T) {
-	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 5, ""), phasetest.NewSecrets(t))
+	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 5, ""), phasetest.NewSecrets(t))
 	facts := phasetest.Installed(t, base)
 	desired, snapshot, request := troubled(base, facts)
 	first, err := cluster.Resolve(desired, snapshot, request)
@@ -78,7 +78,7 @@ func TestResolveIsPure(t *testing.T) {
 }
 
 func TestResolveGivesEachHostOneStatus(t *testing.T) {
-	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 5, ""), phasetest.NewSecrets(t))
+	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 5, ""), phasetest.NewSecrets(t))
 	facts := phasetest.Installed(t, base)
 	maps.DeleteFunc(facts, func(k resource.Key, _ resource.Fact) bool { return k.Kind == resource.KindSchedule })
 	c, err := cluster.Resolve(troubled(base, facts))
@@ -116,7 +116,7 @@ func TestResolveGivesEachHostOneStatus(t *testing.T) {
 func TestAPIIsReachedThroughAnOutgoingControlPlane(t *testing.T) {
 	desired := phasetest.ClusterOf(t, phasetest.Hosts([]int{2}, []int{1}), phasetest.NewSecrets(t)).Desired
 	_, desired.Before = phasetest.Parse(t, phasetest.Hosts([]int{1}, []int{1}))
-	serves := observe.Report{Running: map[string]string{"kube-apiserver": "v1.37.3"}}
+	serves := observe.Report{Running: map[string]string{"kube-apiserver": "v1.37.4"}}
 	for name, c := range map[string]struct {
 		snapshot cluster.Snapshot
 		want     []string

@@ -26,7 +26,7 @@ func TestAnAuthorityOfOnesOwnFoundsTheClusterAndIsReplacedByARotationAlone(t *te
 		}
 		return made
 	}
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, "  pki: {authorities: {cluster: {certPath: ca.crt, keyPath: ca.key}}}\n"))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 1, "  pki: {authorities: {cluster: {certPath: ca.crt, keyPath: ca.key}}}\n"))
 	s.File = filepath.Join(dir, "dev.yaml")
 	src := inputs.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "dev"), Now: phasetest.Noon, Rand: rand.Reader}
 	if _, err := inputs.Prepare(t.Context(), src); err == nil || !strings.Contains(err.Error(), "spec.pki.authorities.cluster: open ") {
@@ -59,7 +59,7 @@ func TestAnAuthorityOfOnesOwnFoundsTheClusterAndIsReplacedByARotationAlone(t *te
 func TestAKeyServiceTakesOverByARotationAlone(t *testing.T) {
 	dir := t.TempDir()
 	prepare := func(kms string, turn inputs.Turn) error {
-		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, "  kubernetes: {"+kms+"}\n"))
+		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 1, "  kubernetes: {"+kms+"}\n"))
 		s.File = filepath.Join(dir, "dev.yaml")
 		src := inputs.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "dev"), Now: phasetest.Noon, Rand: rand.Reader, Turn: turn}
 		p, err := inputs.Prepare(t.Context(), src)

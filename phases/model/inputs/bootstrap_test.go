@@ -27,7 +27,7 @@ type machine struct {
 // plan decides by the state as it is now.
 func (m *machine) plan(t *testing.T) {
 	t.Helper()
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, m.workers, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, m.workers, ""))
 	var err error
 	m.prepared, err = inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: m.Dir, Now: phasetest.Noon, Rand: rand.Reader})
 	if err != nil {

@@ -28,7 +28,7 @@ func TestBaseIsNamedForAMissingFile(t *testing.T) {
 		if err := os.WriteFile("base.yaml", []byte(base), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		s, err := spec.Parse("dev.yaml", []byte("extends: base.yaml\n"+phasetest.SSHSpec("v1.37.3", 1, 0, "")))
+		s, err := spec.Parse("dev.yaml", []byte("extends: base.yaml\n"+phasetest.SSHSpec("v1.37.4", 1, 0, "")))
 		if err != nil {
 			t.Fatal(err)
 		}

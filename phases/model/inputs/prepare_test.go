@@ -23,7 +23,7 @@ import (
 
 // TestAClusterIsKnownWithoutItsBundle: a second machine looks at hosts and takes things off them.
 func TestAClusterIsKnownWithoutItsBundle(t *testing.T) {
-	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.4", 1, 1, ""))
 	p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev"), Now: phasetest.Noon, Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestTheIdentityFollowsTheSpecsNewName(t *testing.T) {
 	st := state.Open(filepath.Join(dir, "a.yaml"), "dev")
 	var ids []state.Identity
 	for i, name := range []string{"a.yaml", "b.yaml"} {
-		s, err := spec.Parse(filepath.Join(dir, name), []byte(phasetest.SSHSpec("v1.37.3", 1, 1-i, "")))
+		s, err := spec.Parse(filepath.Join(dir, name), []byte(phasetest.SSHSpec("v1.37.4", 1, 1-i, "")))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,8 +105,8 @@ func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
 		"one that left is unreachable": {func(out cluster.Snapshot) { delete(out.Reports, "cp-3") }, 3, "cp-3"},
 	} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-		nextRun(t, st, phasetest.SSHSpec("v1.37.3", 3, 1, ""), nothing)
-		last, _ := nextRun(t, st, phasetest.SSHSpec("v1.37.3", 1, 1, ""), c.see)
+		nextRun(t, st, phasetest.SSHSpec("v1.37.4", 3, 1, ""), nothing)
+		last, _ := nextRun(t, st, phasetest.SSHSpec("v1.37.4", 1, 1, ""), c.see)
 		id, _, err := st.Identity()
 		if err != nil || len(id.EtcdMembers) != c.founds || id.EtcdClusterID != state.EtcdClusterID(id.EtcdToken, id.EtcdMembers) {
 			t.Errorf("%s: %+v, %v", name, id, err)
@@ -122,7 +122,7 @@ func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
 // TestAControlPlaneBecomesAWorkerInTwoRuns: the one that it leaves in, and the one that it comes back in.
 func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	text := phasetest.SSHSpec("v1.37.3", 3, 1, "")
+	text := phasetest.SSHSpec("v1.37.4", 3, 1, "")
 	nextRun(t, st, text, func(cluster.Snapshot) {})
 	const moves = "      - {name: cp-3, address: 192.0.2.13}\n"
 	text = strings.Replace(strings.Replace(text, moves, "", 1), "{name: cp-2, address: 192.0.2.12}\n", "{name: cp-4, address: 192.0.2.14}\n"+"      - {name: cp-5, address: 192.0.2.15}\n", 1) + moves
@@ -136,7 +136,7 @@ func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 // TestKeysOfAnotherClusterAreNotUsed: somebody put a part of another state here.
 func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	text := phasetest.SSHSpec("v1.37.3", 1, 0, "")
+	text := phasetest.SSHSpec("v1.37.4", 1, 0, "")
 	nextRun(t, st, text, func(cluster.Snapshot) {})
 	id, _, err := st.Identity()
 	if err != nil {
@@ -156,7 +156,7 @@ func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 // TestAHostMayBeRenamedBeforeEtcdHasStarted: it leaves under its old name, and there is no member list to ask.
 func TestAHostMayBeRenamedBeforeEtcdHasStarted(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	text := phasetest.SSHSpec("v1.37.3", 3, 1, "")
+	text := phasetest.SSHSpec("v1.37.4", 3, 1, "")
 	nextRun(t, st, text, func(cluster.Snapshot) {})
 	for _, see := range []func(cluster.Snapshot){func(cluster.Snapshot) {}, func(out cluster.Snapshot) { // that run was cut off when cp-9 was there
 		delete(out.Reports, "cp-1")
@@ -177,7 +177,7 @@ func TestAHostMayBeRenamedBeforeEtcdHasStarted(t *testing.T) {
 // TestAHostThatLeavesIsReachedAsTheOthersAreNow: another person runs this, or the login was changed with the hosts.
 func TestAHostThatLeavesIsReachedAsTheOthersAreNow(t *testing.T) {
 	spec := func(user, lines string) string {
-		return strings.Replace(phasetest.SSHSpec("v1.37.3", 1, 2, ""), "ssh: {}", "ssh: {user: "+user+"}", 1) + lines
+		return strings.Replace(phasetest.SSHSpec("v1.37.4", 1, 2, ""), "ssh: {}", "ssh: {user: "+user+"}", 1) + lines
 	}
 	const own = "      - {name: worker-3, address: 198.18.0.3, user: carl}\n"
 	for name, c := range map[string]struct{ before, now, leaves, user string }{
@@ -204,13 +204,13 @@ func TestAHostThatLeavesIsReachedAsTheOthersAreNow(t *testing.T) {
 // TestAnEmptyClusterIsNotFoundedOverOneThatRuns: all control planes came back with new disks, and a worker runs pods.
 func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	text := phasetest.SSHSpec("v1.37.3", 3, 1, "")
+	text := phasetest.SSHSpec("v1.37.4", 3, 1, "")
 	if first, _ := nextRun(t, st, text, func(cluster.Snapshot) {}); len(cluster.Refusals(first)) > 0 {
 		t.Errorf("a first up is refused: %+v", cluster.Refusals(first))
 	}
 	s, inv := phasetest.Parse(t, text)
 	c := phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t))
-	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
+	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.4"}}
 	blank := cluster.HostStatus{EtcdData: cluster.NoData}
 	c.Hosts = map[string]cluster.HostStatus{"cp-1": blank, "cp-2": blank, "cp-3": blank}
 	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "restore a backup: clusterctl etcd restore spec.yaml --from FILE; if you have no recent backup, see docs/guides/disaster-recovery.md") {
@@ -229,7 +229,7 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 // TestAnEmptyClusterIsNotFoundedWhereOneHasRun: its control planes came back with new disks, or others are in their places
 // (case 68), and no worker answers. Where etcd never had a quorum, the next run continues.
 func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
-	text := phasetest.SSHSpec("v1.37.3", 3, 1, "")
+	text := phasetest.SSHSpec("v1.37.4", 3, 1, "")
 	for name, c := range map[string]struct {
 		text, says string
 		away       []string
@@ -269,7 +269,7 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 
 // TestMembersThatHaveAllMovedAreNotStarted: none would find another. One that is where it was is found by the others.
 func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
-	text := phasetest.SSHSpec("v1.37.3", 3, 0, "")
+	text := phasetest.SSHSpec("v1.37.4", 3, 0, "")
 	hold := func(out cluster.Snapshot) {
 		for name := range out.Reports {
 			out.Facts[resource.Aside{Host: name}.Key()] = resource.Present("data of an earlier life")

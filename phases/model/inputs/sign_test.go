@@ -52,7 +52,7 @@ func TestAnAuthorityWhoseKeyNobodySees(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, dir, c.make)
 			writeBelow(t, filepath.Join(dir, "ca.crt"), run(t, dir, c.public))
-			text := phasetest.SSHSpec("v1.37.3", 1, 1, fmt.Sprintf("  pki: {authorities: {cluster: {certPath: ca.crt, signCommand: [%s]}}}\n", strings.Join(strings.Fields(c.sign), ", ")))
+			text := phasetest.SSHSpec("v1.37.4", 1, 1, fmt.Sprintf("  pki: {authorities: {cluster: {certPath: ca.crt, signCommand: [%s]}}}\n", strings.Join(strings.Fields(c.sign), ", ")))
 			s, inv := phasetest.Parse(t, text)
 			s.File = filepath.Join(dir, name+".yaml")
 			src := inputs.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, name), Now: time.Now(), Rand: rand.Reader}

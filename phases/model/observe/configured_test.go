@@ -108,7 +108,7 @@ func TestRedHatsUnitEndsAllOtherRules(t *testing.T) {
 func TestAUnitThatRunsAnotherProgramIsNotAsItWasStarted(t *testing.T) {
 	unit := resource.Unit{Name: "kubelet.service", Inputs: []string{"in"}}
 	for program, want := range map[string]resource.Fact{
-		"/opt/clusterctl/kubernetes/v1.37.3/kubelet": {Exists: true, Active: true, Digest: unit.Digest(), Enabled: true},
+		"/opt/clusterctl/kubernetes/v1.37.4/kubelet": {Exists: true, Active: true, Digest: unit.Digest(), Enabled: true},
 		"/usr/bin/kubelet":                           {Exists: true, Active: true, Enabled: true, Digest: resource.OtherProgram, Detail: "/usr/bin/kubelet"},
 	} {
 		facts, _ := parse("@\tunit\nId=kubelet.service\nActiveState=active\nUnitFileState=enabled\nMainPID=12\n" +

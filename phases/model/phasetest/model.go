@@ -159,7 +159,7 @@ func ReportsOf(running cluster.Versions) map[string]observe.Report {
 
 const (
 	OldVersion = "v1.36.8"
-	NewVersion = "v1.37.3"
+	NewVersion = "v1.37.4"
 )
 
 var (
@@ -171,7 +171,7 @@ var (
 // Hosts is a spec of control planes and workers by number: cp-1 is at 192.0.2.11.
 func Hosts(planes, workers []int) string {
 	var b strings.Builder
-	b.WriteString("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  provider: {ssh: {}}\n  kubernetes: {version: v1.37.3}\n  controlPlane:\n    hosts:\n")
+	b.WriteString("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  provider: {ssh: {}}\n  kubernetes: {version: v1.37.4}\n  controlPlane:\n    hosts:\n")
 	for _, n := range planes {
 		fmt.Fprintf(&b, "      - {name: cp-%d, address: 192.0.2.%d}\n", n, 10+n)
 	}

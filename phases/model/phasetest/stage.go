@@ -41,7 +41,7 @@ type Stage struct {
 
 func NewStage(t *testing.T) *Stage {
 	t.Helper()
-	return StageOf(t, ClusterOf(t, SSHSpec("v1.37.3", 3, 2, ""), NewSecrets(t)))
+	return StageOf(t, ClusterOf(t, SSHSpec("v1.37.4", 3, 2, ""), NewSecrets(t)))
 }
 
 func StageOf(t *testing.T, c *cluster.Model) *Stage {

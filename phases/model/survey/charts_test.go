@@ -28,7 +28,7 @@ func TestChartRenderingErrorNamesTheBase(t *testing.T) {
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: dev}
-spec: {kubernetes: {version: v1.37.3}, provider: {local: {}}, controlPlane: {replicas: 1}}`))
+spec: {kubernetes: {version: v1.37.4}, provider: {local: {}}, controlPlane: {replicas: 1}}`))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		c.seen.Quota = 100 * mib
 		var got []string
 		c.seen.Spec = "dev.yaml"
-		for _, f := range upgrade.Check("v1.37.3", c.seen) {
+		for _, f := range upgrade.Check("v1.37.4", c.seen) {
 			got = append(got, fmt.Sprintf("%s %s: %s", f.Severity, f.Check, f.Remedy))
 		}
 		if !slices.EqualFunc(got, c.want, strings.HasPrefix) {

@@ -34,7 +34,7 @@ func TestRetentionKeepsTheLastSnapshotBeforeAnIrreversibleChange(t *testing.T) {
 		var names []string
 		for i, age := range []time.Duration{92 * day, 91 * day, 90 * day, day, 0} {
 			r := s.record(age, "a", int64(i+1))
-			r.Kubernetes, r.Storage, r.Keys = "v1.37.3", "3.7.0", []pki.Fingerprint{{Name: "ca", SHA256: "new"}}
+			r.Kubernetes, r.Storage, r.Keys = "v1.37.4", "3.7.0", []pki.Fingerprint{{Name: "ca", SHA256: "new"}}
 			if i < 2 {
 				c.before(&r)
 			}

@@ -120,7 +120,7 @@ func TestUntrustedNamesStayInsideTheirDirectories(t *testing.T) {
 		"manifest of a bundle": func(dir *state.Dir, name string) string {
 			store, empty := filepath.Join(dir.Path(), "bundles"), fmt.Sprintf("%x", sha256.Sum256(nil))
 			for field := range 5 {
-				v := []string{"v1.37.3", "amd64", "sbom.cdx.json", "etcd", empty}
+				v := []string{"v1.37.4", "amd64", "sbom.cdx.json", "etcd", empty}
 				v[field] = name
 				manifest, err := json.Marshal(bundle.Manifest{Schema: bundle.Schema, Kubernetes: v[0], OS: "linux", Arch: v[1], SBOM: bundle.File{Name: v[2], SHA256: empty},
 					Artifacts: []bundle.Artifact{{Name: v[3], Links: []string{v[3]}, SHA256: v[4]}}})

@@ -72,7 +72,7 @@ func TestSlowEtcdDiskIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := seen.Run
-	upgrading, err := check.Plan(t.Context(), check.Up, check.Input{Env: r.Env, Observed: r.Observed, State: o.State, Path: upgrade.Path{Stops: []string{"v1.37.3"}},
+	upgrading, err := check.Plan(t.Context(), check.Up, check.Input{Env: r.Env, Observed: r.Observed, State: o.State, Path: upgrade.Path{Stops: []string{"v1.37.4"}},
 		OpenBundle: func(string, string) (*bundle.Bundle, error) { return nil, &bundle.NotBuiltError{} }}) // No binary is run.
 	workflowtest.NoError(t, err)
 	for command, found := range map[string][]finding.Finding{"doctor": seen.Findings, "upgrade": upgrading} {

@@ -320,7 +320,7 @@ func TestCompareSpecWithRunningCluster(t *testing.T) {
 		t.Errorf("the imported spec has findings: %v", found)
 	}
 	for message, edit := range map[string][2]string{
-		"spec.kubernetes.version is v1.37.3":               {testVersion, "v1.37.3"},
+		"spec.kubernetes.version is v1.37.4":               {testVersion, "v1.37.4"},
 		"spec.kubernetes.encryption is secretbox":          {"encryption: none", ""},
 		"spec.network.serviceCIDR is 10.96.0.0/16":         {"10.96.0.0/12", "10.96.0.0/16"},
 		"spec.network.kubeProxy is nftables":               {"kubeProxy: iptables", ""},

@@ -104,7 +104,7 @@ func outdatedFleet(t *testing.T) (session.Session, *workflowtest.Operator, *flee
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {aws: {region: eu-central-1, zones: [eu-central-1a], access: {sshFrom: [198.51.100.0/24]}}}
   controlPlane: {replicas: 3}
   workers: [{name: web, replicas: 2}, {name: db, replicas: 1}]

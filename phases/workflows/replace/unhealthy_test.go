@@ -73,7 +73,7 @@ func healthyPool(t *testing.T, workers int) *pool {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider: {aws: {region: eu-central-1, zones: [eu-central-1a, eu-central-1b], access: {sshFrom: [198.51.100.0/24]}}}
   controlPlane: {replicas: 3}
   workers: [{name: w, replicas: %d}]

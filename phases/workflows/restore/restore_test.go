@@ -103,7 +103,7 @@ func TestUnsuitableBackupIsRefusedBeforePlanning(t *testing.T) {
 }
 
 func TestRestoreRefusesAnUpgrade(t *testing.T) {
-	v := run.Run{Path: upgrade.Path{Stops: []string{"v1.37.3"}}}
+	v := run.Run{Path: upgrade.Path{Stops: []string{"v1.37.4"}}}
 	v.Prepared.Cluster = &cluster.Model{Running: cluster.Versions{workflowtest.CP: {"kube-apiserver": "v1.36.8"}}}
 	if err := refuseUpgrade(&v); err == nil || !strings.Contains(err.Error(), "set spec.kubernetes.version to the running version, v1.36.8, for the restore") {
 		t.Errorf("error %v", err)

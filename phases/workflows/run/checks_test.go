@@ -73,7 +73,7 @@ func TestMissingBastionDoesNotBlockItsRepair(t *testing.T) {
 
 func TestSinglePhaseCannotUpgrade(t *testing.T) {
 	o := starter(t)
-	_, err := (&Run{Session: o, Intent: Intent{Phase: "nodes"}, Path: upgrade.Path{Stops: []string{"v1.37.3"}}}).Execute(t.Context())
+	_, err := (&Run{Session: o, Intent: Intent{Phase: "nodes"}, Path: upgrade.Path{Stops: []string{"v1.37.4"}}}).Execute(t.Context())
 	if err == nil {
 		t.Fatal("the phase was done")
 	}
@@ -127,7 +127,7 @@ func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 func TestUnrenderedReleaseAsksForASecondRun(t *testing.T) {
 	want := "Helm release shop/web are not known until its chart renders; if you removed objects from the spec, run \"up\" twice to delete them"
 	c := &cluster.Model{Desired: cluster.Desired{Addons: []addon.Addon{{Own: true, Objects: []resource.Resource{resource.Release{Namespace: "shop", Name: "web", Unrendered: true}}}}},
-		Running: cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.3"}}}
+		Running: cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.4"}}}
 	r := Run{Prepared: inputs.Prepared{Cluster: c}}
 	r.noteAddons()
 	if got := strings.Join(r.Notes, "\n"); !strings.HasSuffix(got, want) {

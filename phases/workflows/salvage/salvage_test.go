@@ -53,7 +53,7 @@ func read(t *testing.T, c *cluster.Model, emptied string) (*cluster.Salvage, err
 }
 
 func TestRecoveryKeepsEveryKeyThatHostsHave(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 1, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 1, ""), phasetest.NewSecrets(t))
 	found, err := read(t, c, "")
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +84,7 @@ func TestRecoveryKeepsEveryKeyThatHostsHave(t *testing.T) {
 }
 
 func TestRecoveryRefusesControlPlanesThatDisagree(t *testing.T) {
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""), phasetest.NewSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 0, ""), phasetest.NewSecrets(t))
 	for emptied, want := range map[string]string{
 		components.ServiceKeyPath: "differs between cp-1 and cp-2; copy the correct file to all control-plane hosts",
 		kubernetes.EncryptionPath: "is missing or damaged",

@@ -21,7 +21,7 @@ func parse(t *testing.T, more string) layout.Cluster {
 kind: Cluster
 metadata: {name: dev}
 spec:
-  kubernetes: {version: v1.37.3}
+  kubernetes: {version: v1.37.4}
   provider:
     aws:
       region: eu-central-1

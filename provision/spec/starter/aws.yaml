@@ -15,7 +15,7 @@ metadata:
 spec:
   kubernetes:
     # Always x.y.z. Change it and run "clusterctl up FILE" to upgrade.
-    version: v1.37.3
+    version: v1.38.0
 
   provider:
     aws:

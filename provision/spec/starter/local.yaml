@@ -13,7 +13,7 @@ metadata:
 spec:
   kubernetes:
     # Always x.y.z. Change it and run "clusterctl up FILE" to upgrade.
-    version: v1.37.3
+    version: v1.38.0
 
   # Local hosts are containers with systemd and sshd; creating them requires root.
   provider:

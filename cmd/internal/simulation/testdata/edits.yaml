@@ -183,7 +183,7 @@ samples:
   - addons: {charts: [{name: a => b, chart: a/chart => b/chart, namespace: d => e, podSecurity: restricted => privileged, timeout: 1m => 2m, valuesFiles: [a/values.yaml => b/values.yaml],
       values: {a: 1 => 2}, secretValues: {b: SECRET_A => SECRET_B}}]}
   - state: {ageRecipients: [$RECIPIENT_A => $RECIPIENT_B]}
-  - kubernetes: {version: v1.37.3 => v1.36.8}
+  - kubernetes: {version: v1.37.4 => v1.36.8}
   ssh:
   - {kind: refuses Other, apiVersion: refuses clusterctl/v2, metadata: {name: one => two}}
   - kubernetes: {kms: {name: a => b, socketPath: /run/a.sock => /run/b.sock}}

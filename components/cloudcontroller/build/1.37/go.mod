@@ -33,7 +33,7 @@ require (
 	github.com/aws/smithy-go v1.24.0 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/blang/semver/v4 v4.0.0 // indirect
-	github.com/cenkalti/backoff/v5 v5.0.3 // indirect
+	github.com/cenkalti/backoff/v7 v7.0.3 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/coreos/go-semver v0.3.1 // indirect
 	github.com/coreos/go-systemd/v22 v22.7.0 // indirect
@@ -44,19 +44,19 @@ require (
 	github.com/fxamacker/cbor/v2 v2.9.1 // indirect
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
-	github.com/go-openapi/jsonpointer v1.0.0 // indirect
+	github.com/go-openapi/jsonpointer v1.0.1 // indirect
 	github.com/go-openapi/jsonreference v1.0.0 // indirect
 	github.com/go-openapi/swag v0.28.0 // indirect
 	github.com/go-openapi/swag/cmdutils v0.28.0 // indirect
-	github.com/go-openapi/swag/conv v0.28.0 // indirect
+	github.com/go-openapi/swag/conv v0.30.1 // indirect
 	github.com/go-openapi/swag/fileutils v0.28.0 // indirect
 	github.com/go-openapi/swag/jsonutils v0.28.0 // indirect
 	github.com/go-openapi/swag/loading v0.28.0 // indirect
 	github.com/go-openapi/swag/mangling v0.28.0 // indirect
 	github.com/go-openapi/swag/netutils v0.28.0 // indirect
-	github.com/go-openapi/swag/pools v0.28.0 // indirect
+	github.com/go-openapi/swag/pools v0.30.1 // indirect
 	github.com/go-openapi/swag/stringutils v0.28.0 // indirect
-	github.com/go-openapi/swag/typeutils v0.28.0 // indirect
+	github.com/go-openapi/swag/typeutils v0.30.1 // indirect
 	github.com/go-openapi/swag/yamlutils v0.28.0 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/cel-go v0.31.0 // indirect
@@ -64,7 +64,7 @@ require (
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus v1.1.0 // indirect
 	github.com/grpc-ecosystem/go-grpc-middleware/v2 v2.3.3 // indirect
-	github.com/grpc-ecosystem/grpc-gateway/v2 v2.30.0 // indirect
+	github.com/grpc-ecosystem/grpc-gateway/v2 v2.34.0 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
 	github.com/json-iterator/go v1.1.12 // indirect
 	github.com/kylelemons/godebug v1.1.0 // indirect
@@ -77,8 +77,8 @@ require (
 	github.com/pmezard/go-difflib v1.0.1-0.20181226105442-5d4384ee4fb2 // indirect
 	github.com/prometheus/client_golang v1.24.0 // indirect
 	github.com/prometheus/client_model v0.6.3 // indirect
-	github.com/prometheus/common v0.70.1 // indirect
-	github.com/prometheus/procfs v0.21.1 // indirect
+	github.com/prometheus/common v0.72.0 // indirect
+	github.com/prometheus/procfs v0.22.0 // indirect
 	github.com/samber/lo v1.49.1 // indirect
 	github.com/spf13/cobra v1.10.2 // indirect
 	github.com/spf13/pflag v1.0.10 // indirect
@@ -88,23 +88,23 @@ require (
 	go.etcd.io/etcd/api/v3 v3.7.5 // indirect
 	go.etcd.io/etcd/client/pkg/v3 v3.7.5 // indirect
 	go.etcd.io/etcd/client/v3 v3.7.1 // indirect
-	go.opentelemetry.io/auto/sdk v1.2.1 // indirect
+	go.opentelemetry.io/auto/sdk v1.2.2 // indirect
 	go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc v0.70.0 // indirect
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.70.0 // indirect
-	go.opentelemetry.io/otel v1.47.0 // indirect
-	go.opentelemetry.io/otel/exporters/otlp/otlptrace v1.47.0 // indirect
+	go.opentelemetry.io/otel v1.48.0 // indirect
+	go.opentelemetry.io/otel/exporters/otlp/otlptrace v1.48.0 // indirect
 	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc v1.45.0 // indirect
-	go.opentelemetry.io/otel/log v1.47.0 // indirect
-	go.opentelemetry.io/otel/metric v1.47.0 // indirect
-	go.opentelemetry.io/otel/sdk v1.47.0 // indirect
-	go.opentelemetry.io/otel/trace v1.47.0 // indirect
+	go.opentelemetry.io/otel/log v1.48.0 // indirect
+	go.opentelemetry.io/otel/metric v1.48.0 // indirect
+	go.opentelemetry.io/otel/sdk v1.48.0 // indirect
+	go.opentelemetry.io/otel/trace v1.48.0 // indirect
 	go.opentelemetry.io/proto/otlp v1.11.0 // indirect
 	go.uber.org/multierr v1.11.0 // indirect
 	go.uber.org/zap v1.27.1 // indirect
 	go.yaml.in/yaml/v2 v2.4.5 // indirect
-	go.yaml.in/yaml/v3 v3.0.5 // indirect
+	go.yaml.in/yaml/v3 v3.0.6 // indirect
 	golang.org/x/crypto v0.61.0 // indirect
-	golang.org/x/exp v0.0.0-20261014143641-f0251eb4aa3e // indirect
+	golang.org/x/exp v0.0.0-20261113113407-e3970619a1a4 // indirect
 	golang.org/x/net v0.65.0 // indirect
 	golang.org/x/oauth2 v0.38.0 // indirect
 	golang.org/x/sync v0.25.0 // indirect
@@ -112,28 +112,28 @@ require (
 	golang.org/x/term v0.49.0 // indirect
 	golang.org/x/text v0.45.0 // indirect
 	golang.org/x/time v0.16.0 // indirect
-	google.golang.org/genproto/googleapis/api v0.0.0-20260928230214-8a89bd6388cc // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20261118221215-c8830f628b3f // indirect
-	google.golang.org/grpc v1.84.0 // indirect
+	google.golang.org/genproto/googleapis/api v0.0.0-20261208174415-ec42e8b014cb // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20261208174415-ec42e8b014cb // indirect
+	google.golang.org/grpc v1.85.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 	gopkg.in/evanphx/json-patch.v4 v4.13.0 // indirect
 	gopkg.in/gcfg.v1 v1.2.3 // indirect
 	gopkg.in/inf.v0 v0.9.1 // indirect
 	gopkg.in/natefinch/lumberjack.v2 v2.2.1 // indirect
 	gopkg.in/warnings.v0 v0.1.2 // indirect
-	k8s.io/api v0.37.3 // indirect
-	k8s.io/apimachinery v0.37.3 // indirect
-	k8s.io/apiserver v0.37.3 // indirect
-	k8s.io/client-go v0.37.3 // indirect
+	k8s.io/api v0.37.4 // indirect
+	k8s.io/apimachinery v0.37.4 // indirect
+	k8s.io/apiserver v0.37.4 // indirect
+	k8s.io/client-go v0.37.4 // indirect
 	k8s.io/cloud-provider v0.37.0 // indirect
-	k8s.io/component-base v0.37.3 // indirect
-	k8s.io/component-helpers v0.37.3 // indirect
-	k8s.io/controller-manager v0.37.3 // indirect
+	k8s.io/component-base v0.37.4 // indirect
+	k8s.io/component-helpers v0.37.4 // indirect
+	k8s.io/controller-manager v0.37.4 // indirect
 	k8s.io/klog/v2 v2.140.0 // indirect
-	k8s.io/kms v0.37.3 // indirect
+	k8s.io/kms v0.37.4 // indirect
 	k8s.io/kube-openapi v0.0.0-20260721132016-d427ff9ee9ad // indirect
-	k8s.io/kubelet v0.37.3 // indirect
-	k8s.io/streaming v0.37.3 // indirect
+	k8s.io/kubelet v0.37.4 // indirect
+	k8s.io/streaming v0.37.4 // indirect
 	k8s.io/utils v0.0.0-20260626114624-be93311217bd // indirect
 	sigs.k8s.io/apiserver-network-proxy/konnectivity-client v0.36.0 // indirect
 	sigs.k8s.io/controller-runtime v0.20.3 // indirect
@@ -154,30 +154,29 @@ replace (
 	github.com/antlr4-go/antlr/v4 => github.com/antlr4-go/antlr/v4 v4.13.1
 	github.com/beorn7/perks => github.com/beorn7/perks v1.0.1
 	github.com/blang/semver/v4 => github.com/blang/semver/v4 v4.0.0
-	github.com/cenkalti/backoff/v5 => github.com/cenkalti/backoff/v5 v5.0.3
 	github.com/cespare/xxhash/v2 => github.com/cespare/xxhash/v2 v2.3.0
 	github.com/coreos/go-semver => github.com/coreos/go-semver v0.3.1
 	github.com/coreos/go-systemd/v22 => github.com/coreos/go-systemd/v22 v22.8.0
 	github.com/davecgh/go-spew => github.com/davecgh/go-spew v1.1.2-0.20180830191138-d8f796af33cc
-	github.com/emicklei/go-restful/v3 => github.com/emicklei/go-restful/v3 v3.13.0
+	github.com/emicklei/go-restful/v3 => github.com/emicklei/go-restful/v3 v3.14.0
 	github.com/felixge/httpsnoop => github.com/felixge/httpsnoop v1.1.0
 	github.com/fsnotify/fsnotify => github.com/fsnotify/fsnotify v1.9.0
 	github.com/fxamacker/cbor/v2 => github.com/fxamacker/cbor/v2 v2.9.4
 	github.com/go-logr/logr => github.com/go-logr/logr v1.4.4
 	github.com/go-logr/stdr => github.com/go-logr/stdr v1.2.2
-	github.com/go-openapi/jsonpointer => github.com/go-openapi/jsonpointer v1.0.0
-	github.com/go-openapi/jsonreference => github.com/go-openapi/jsonreference v1.0.0
+	github.com/go-openapi/jsonpointer => github.com/go-openapi/jsonpointer v1.0.4
+	github.com/go-openapi/jsonreference => github.com/go-openapi/jsonreference v1.0.2
 	github.com/go-openapi/swag => github.com/go-openapi/swag v0.28.0
 	github.com/go-openapi/swag/cmdutils => github.com/go-openapi/swag/cmdutils v0.28.0
-	github.com/go-openapi/swag/conv => github.com/go-openapi/swag/conv v0.28.0
+	github.com/go-openapi/swag/conv => github.com/go-openapi/swag/conv v0.30.1
 	github.com/go-openapi/swag/fileutils => github.com/go-openapi/swag/fileutils v0.28.0
-	github.com/go-openapi/swag/jsonutils => github.com/go-openapi/swag/jsonutils v0.28.0
+	github.com/go-openapi/swag/jsonutils => github.com/go-openapi/swag/jsonutils v0.30.1
 	github.com/go-openapi/swag/loading => github.com/go-openapi/swag/loading v0.28.0
 	github.com/go-openapi/swag/mangling => github.com/go-openapi/swag/mangling v0.28.0
 	github.com/go-openapi/swag/netutils => github.com/go-openapi/swag/netutils v0.28.0
-	github.com/go-openapi/swag/pools => github.com/go-openapi/swag/pools v0.28.0
+	github.com/go-openapi/swag/pools => github.com/go-openapi/swag/pools v0.30.1
 	github.com/go-openapi/swag/stringutils => github.com/go-openapi/swag/stringutils v0.28.0
-	github.com/go-openapi/swag/typeutils => github.com/go-openapi/swag/typeutils v0.28.0
+	github.com/go-openapi/swag/typeutils => github.com/go-openapi/swag/typeutils v0.30.1
 	github.com/go-openapi/swag/yamlutils => github.com/go-openapi/swag/yamlutils v0.28.0
 	github.com/golang/protobuf => github.com/golang/protobuf v1.5.4
 	github.com/google/cel-go => github.com/google/cel-go v0.29.2
@@ -185,7 +184,7 @@ replace (
 	github.com/google/uuid => github.com/google/uuid v1.6.0
 	github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus => github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus v1.1.0
 	github.com/grpc-ecosystem/go-grpc-middleware/v2 => github.com/grpc-ecosystem/go-grpc-middleware/v2 v2.3.3
-	github.com/grpc-ecosystem/grpc-gateway/v2 => github.com/grpc-ecosystem/grpc-gateway/v2 v2.30.0
+	github.com/grpc-ecosystem/grpc-gateway/v2 => github.com/grpc-ecosystem/grpc-gateway/v2 v2.34.0
 	github.com/inconshreveable/mousetrap => github.com/inconshreveable/mousetrap v1.1.0
 	github.com/json-iterator/go => github.com/json-iterator/go v1.1.12
 	github.com/kylelemons/godebug => github.com/kylelemons/godebug v1.1.0
@@ -193,34 +192,35 @@ replace (
 	github.com/modern-go/concurrent => github.com/modern-go/concurrent v0.0.0-20180306012644-bacd9c7ef1dd
 	github.com/modern-go/reflect2 => github.com/modern-go/reflect2 v1.0.3-0.20250322232337-35a7c28c31ee
 	github.com/munnerz/goautoneg => github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822
+	github.com/pandatix/go-abnf => github.com/pandatix/go-abnf v0.5.5
 	github.com/pmezard/go-difflib => github.com/pmezard/go-difflib v1.0.1-0.20181226105442-5d4384ee4fb2
-	github.com/prometheus/client_golang => github.com/prometheus/client_golang v1.24.1
+	github.com/prometheus/client_golang => github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/client_model => github.com/prometheus/client_model v0.6.3
 	github.com/prometheus/common => github.com/prometheus/common v0.75.0
-	github.com/prometheus/procfs => github.com/prometheus/procfs v0.21.1
+	github.com/prometheus/procfs => github.com/prometheus/procfs v0.22.0
 	github.com/spf13/cobra => github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag => github.com/spf13/pflag v1.1.0
 	github.com/x448/float16 => github.com/x448/float16 v0.8.4
 	go.etcd.io/etcd/api/v3 => go.etcd.io/etcd/api/v3 v3.7.5
 	go.etcd.io/etcd/client/pkg/v3 => go.etcd.io/etcd/client/pkg/v3 v3.7.5
 	go.etcd.io/etcd/client/v3 => go.etcd.io/etcd/client/v3 v3.7.5
-	go.opentelemetry.io/auto/sdk => go.opentelemetry.io/auto/sdk v1.2.1
+	go.opentelemetry.io/auto/sdk => go.opentelemetry.io/auto/sdk v1.2.2
 	go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc => go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc v0.72.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp => go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.72.0
-	go.opentelemetry.io/otel => go.opentelemetry.io/otel v1.47.0
-	go.opentelemetry.io/otel/exporters/otlp/otlptrace => go.opentelemetry.io/otel/exporters/otlp/otlptrace v1.47.0
-	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc => go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc v1.47.0
-	go.opentelemetry.io/otel/log => go.opentelemetry.io/otel/log v1.47.0
-	go.opentelemetry.io/otel/metric => go.opentelemetry.io/otel/metric v1.47.0
-	go.opentelemetry.io/otel/sdk => go.opentelemetry.io/otel/sdk v1.47.0
-	go.opentelemetry.io/otel/trace => go.opentelemetry.io/otel/trace v1.47.0
-	go.opentelemetry.io/proto/otlp => go.opentelemetry.io/proto/otlp v1.11.0
+	go.opentelemetry.io/otel => go.opentelemetry.io/otel v1.48.0
+	go.opentelemetry.io/otel/exporters/otlp/otlptrace => go.opentelemetry.io/otel/exporters/otlp/otlptrace v1.48.0
+	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc => go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc v1.48.0
+	go.opentelemetry.io/otel/log => go.opentelemetry.io/otel/log v1.48.0
+	go.opentelemetry.io/otel/metric => go.opentelemetry.io/otel/metric v1.48.0
+	go.opentelemetry.io/otel/sdk => go.opentelemetry.io/otel/sdk v1.48.0
+	go.opentelemetry.io/otel/trace => go.opentelemetry.io/otel/trace v1.48.0
+	go.opentelemetry.io/proto/otlp => go.opentelemetry.io/proto/otlp v1.12.0
 	go.uber.org/multierr => go.uber.org/multierr v1.11.0
 	go.uber.org/zap => go.uber.org/zap v1.28.0
 	go.yaml.in/yaml/v2 => go.yaml.in/yaml/v2 v2.4.5
 	go.yaml.in/yaml/v3 => go.yaml.in/yaml/v3 v3.0.6
 	golang.org/x/crypto => golang.org/x/crypto v0.62.0
-	golang.org/x/exp => golang.org/x/exp v0.0.0-20260410095643-746e56fc9e2f
+	golang.org/x/exp => golang.org/x/exp v0.0.0-20261113113407-e3970619a1a4
 	golang.org/x/net => golang.org/x/net v0.65.0
 	golang.org/x/oauth2 => golang.org/x/oauth2 v0.38.0
 	golang.org/x/sync => golang.org/x/sync v0.25.0
@@ -228,26 +228,26 @@ replace (
 	golang.org/x/term => golang.org/x/term v0.49.0
 	golang.org/x/text => golang.org/x/text v0.45.0
 	golang.org/x/time => golang.org/x/time v0.16.0
-	google.golang.org/genproto/googleapis/api => google.golang.org/genproto/googleapis/api v0.0.0-20261123191846-1e707ab9fbc2
-	google.golang.org/genproto/googleapis/rpc => google.golang.org/genproto/googleapis/rpc v0.0.0-20261202194610-22e8acf14972
+	google.golang.org/genproto/googleapis/api => google.golang.org/genproto/googleapis/api v0.0.0-20261208174415-ec42e8b014cb
+	google.golang.org/genproto/googleapis/rpc => google.golang.org/genproto/googleapis/rpc v0.0.0-20261208174415-ec42e8b014cb
 	google.golang.org/grpc => google.golang.org/grpc v1.86.0
 	google.golang.org/protobuf => google.golang.org/protobuf v1.36.12
 	gopkg.in/evanphx/json-patch.v4 => gopkg.in/evanphx/json-patch.v4 v4.13.0
 	gopkg.in/inf.v0 => gopkg.in/inf.v0 v0.9.1
 	gopkg.in/natefinch/lumberjack.v2 => gopkg.in/natefinch/lumberjack.v2 v2.2.1
-	k8s.io/api => k8s.io/api v0.37.3
-	k8s.io/apimachinery => k8s.io/apimachinery v0.37.3
-	k8s.io/apiserver => k8s.io/apiserver v0.37.3
-	k8s.io/client-go => k8s.io/client-go v0.37.3
-	k8s.io/cloud-provider => k8s.io/cloud-provider v0.37.3
-	k8s.io/component-base => k8s.io/component-base v0.37.3
-	k8s.io/component-helpers => k8s.io/component-helpers v0.37.3
-	k8s.io/controller-manager => k8s.io/controller-manager v0.37.3
+	k8s.io/api => k8s.io/api v0.37.4
+	k8s.io/apimachinery => k8s.io/apimachinery v0.37.4
+	k8s.io/apiserver => k8s.io/apiserver v0.37.4
+	k8s.io/client-go => k8s.io/client-go v0.37.4
+	k8s.io/cloud-provider => k8s.io/cloud-provider v0.37.4
+	k8s.io/component-base => k8s.io/component-base v0.37.4
+	k8s.io/component-helpers => k8s.io/component-helpers v0.37.4
+	k8s.io/controller-manager => k8s.io/controller-manager v0.37.4
 	k8s.io/klog/v2 => k8s.io/klog/v2 v2.140.0
-	k8s.io/kms => k8s.io/kms v0.37.3
+	k8s.io/kms => k8s.io/kms v0.37.4
 	k8s.io/kube-openapi => k8s.io/kube-openapi v0.0.0-20260721132016-d427ff9ee9ad
-	k8s.io/kubelet => k8s.io/kubelet v0.37.3
-	k8s.io/streaming => k8s.io/streaming v0.37.3
+	k8s.io/kubelet => k8s.io/kubelet v0.37.4
+	k8s.io/streaming => k8s.io/streaming v0.37.4
 	k8s.io/utils => k8s.io/utils v0.0.0-20260626114624-be93311217bd
 	sigs.k8s.io/apiserver-network-proxy/konnectivity-client => sigs.k8s.io/apiserver-network-proxy/konnectivity-client v0.36.0
 	sigs.k8s.io/json => sigs.k8s.io/json v0.0.0-20260909141634-11ed52e25bc5
