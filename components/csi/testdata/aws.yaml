@@ -225,7 +225,7 @@ spec:
         env:
         - name: AWS_REGION
           value: eu-central-1
-        image: public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:v1.64.0
+        image: public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:v1.69.0
         livenessProbe:
           failureThreshold: 10
           httpGet:
@@ -262,7 +262,7 @@ spec:
         - --timeout=6m
         - --default-fstype=ext4
         - --extra-create-metadata
-        image: public.ecr.aws/csi-components/csi-provisioner:v6.3.0-eksbuild.4
+        image: public.ecr.aws/csi-components/csi-provisioner:v6.4.0-eksbuild.6
         name: csi-provisioner
         resources:
           requests:
@@ -281,7 +281,7 @@ spec:
         - --csi-address=/csi/csi.sock
         - --leader-election
         - --timeout=6m
-        image: public.ecr.aws/csi-components/csi-attacher:v4.12.0-eksbuild.5
+        image: public.ecr.aws/csi-components/csi-attacher:v4.13.0-eksbuild.6
         name: csi-attacher
         resources:
           requests:
@@ -301,7 +301,7 @@ spec:
         - --leader-election
         - --timeout=6m
         - --handle-volume-inuse-error=false
-        image: public.ecr.aws/csi-components/csi-resizer:v2.2.1-eksbuild.3
+        image: public.ecr.aws/csi-components/csi-resizer:v2.3.0-eksbuild.6
         name: csi-resizer
         resources:
           requests:
@@ -320,7 +320,7 @@ spec:
         - --csi-address=/csi/csi.sock
         - --probe-timeout=60s
         - --http-endpoint=127.0.0.1:19808
-        image: public.ecr.aws/csi-components/livenessprobe:v2.19.0-eksbuild.5
+        image: public.ecr.aws/csi-components/livenessprobe:v2.20.0-eksbuild.6
         name: liveness-probe
         ports:
         - containerPort: 19808
@@ -392,7 +392,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: spec.nodeName
-        image: public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:v1.64.0
+        image: public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:v1.69.0
         name: driver
         resources:
           requests:
@@ -412,7 +412,7 @@ spec:
       - args:
         - --csi-address=/csi/csi.sock
         - --kubelet-registration-path=/var/lib/kubelet/plugins/ebs.csi.aws.com/csi.sock
-        image: public.ecr.aws/csi-components/csi-node-driver-registrar:v2.17.0-eksbuild.5
+        image: public.ecr.aws/csi-components/csi-node-driver-registrar:v2.18.0-eksbuild.6
         name: node-driver-registrar
         resources:
           requests:

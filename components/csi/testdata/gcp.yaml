@@ -208,7 +208,7 @@ spec:
         - --extra-labels=environment=test,clusterctl-cluster=gcp
         command:
         - /gce-pd-csi-driver
-        image: registry.k8s.io/cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver:v1.26.0
+        image: registry.k8s.io/cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver:v1.26.6
         livenessProbe:
           failureThreshold: 10
           httpGet:
@@ -375,7 +375,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: spec.nodeName
-        image: registry.k8s.io/cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver:v1.26.0
+        image: registry.k8s.io/cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver:v1.26.6
         name: driver
         resources:
           requests:
