@@ -20,6 +20,7 @@ type Isolation struct {
 	Files        []string            // further files, which may be missing
 	Capabilities string              // the bounding set, as systemd.exec(5) spells it
 	Shown        []string            // directories in hidden trees that it reads; they are created if missing
+	Stores       []string            // directories in hidden trees that it writes to; they are created if missing
 	Writable     []string            // paths that it writes to
 	// Open leaves the rest of the host visible and writable, for a service that runs the operator's commands.
 	Open bool
@@ -58,13 +59,16 @@ func (s Service) Isolated(n Node, i Isolation) (Service, []resource.Resource) {
 		s.settings = append(s.settings, "ProtectSystem=strict", "ProtectHome=tmpfs", "ProtectKernelTunables=yes", "PrivateDevices=yes",
 			"TemporaryFileSystem="+strings.Join(hiddenTrees, ":ro ")+":ro",
 			"BindReadOnlyPaths="+s.Args[0]+" -"+strings.Join(slices.Concat(shownPaths, i.Shown), " -")) // A link can lead from /opt into a hidden tree.
+		for _, path := range i.Stores {
+			s.settings = append(s.settings, "BindPaths=-"+path)
+		}
 		for _, path := range i.Writable {
 			s.settings = append(s.settings, "ReadWritePaths="+path)
 		}
 	}
 
 	about := "[Unit]\nDescription=Copies of the files of " + s.Name + "\nStartLimitIntervalSec=0\n"
-	copier := about + "\n[Service]\nType=oneshot\nUMask=0077\nExecStart=mkdir -p " + strings.Join(append([]string{view + KubernetesDir}, i.Shown...), " ") +
+	copier := about + "\n[Service]\nType=oneshot\nUMask=0077\nExecStart=mkdir -p " + strings.Join(slices.Concat([]string{view + KubernetesDir}, i.Shown, i.Stores), " ") +
 		"\nExecStart=-" + CommandLine(append([]string{"cp", "--parents", "--dereference", "--remove-destination", "--target-directory=" + view}, files...)) + "\n"
 	watcher := about + "PartOf=" + s.Name + ".service\n\n[Path]\n"
 	for _, path := range files {

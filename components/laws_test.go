@@ -271,8 +271,8 @@ func TestNoHostDependsOnTheFirstControlPlane(t *testing.T) {
 	address := regexp.MustCompile(`\b192\.0\.2\.11\b`)
 	for _, n := range nodes(t, plain())[1:] {
 		for p, f := range files(t, n) {
-			if strings.HasSuffix(p, "balancer.json") || p == linux.TunnelRulesPath {
-				continue // they list all API servers, all etcd members or all nodes
+			if strings.HasSuffix(p, "balancer.json") {
+				continue // they list all API servers or all etcd members
 			}
 			for line := range strings.Lines(string(f.Content)) {
 				list := strings.Contains(line, "ETCD_INITIAL_CLUSTER=") || strings.Contains(line, "--etcd-servers=")

@@ -102,14 +102,23 @@ func passesTunnelFilter(t *testing.T, c *harness.Cluster, name string, to netip.
 	return counted("behind")
 }
 
+// awaitTunnelFilter allows for the time in which a node renews its list of peers, or in which that list expires.
+func awaitTunnelFilter(t *testing.T, c *harness.Cluster, name string, to netip.Addr, passes bool) {
+	t.Helper()
+	harness.Eventually(t, 90*time.Second, "the tunnel filter of "+name+" takes effect", func(context.Context) error {
+		if got := passesTunnelFilter(t, c, name, to); got != passes {
+			return fmt.Errorf("a datagram to %s passes: %t, want %t", to, got, passes)
+		}
+		return nil
+	})
+}
+
 func tunnelAdmitsOnlyPeers(t *testing.T, c *harness.Cluster) {
 	worker, _ := c.Inventory(t).Get("guard-w-1")
 	require := func(passes bool) {
 		t.Helper()
 		for _, a := range worker.Addresses() {
-			if got := passesTunnelFilter(t, c, worker.Name, a); got != passes {
-				t.Errorf("a datagram to %s passes: %t, want %t", a, got, passes)
-			}
+			awaitTunnelFilter(t, c, worker.Name, a, passes)
 		}
 	}
 	require(false)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"clusterctl/components"
-	"clusterctl/components/linux"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
@@ -178,8 +177,7 @@ func TestAnotherWorkerRestartsNobody(t *testing.T) {
 	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 2, ""), secrets))
 	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.4", 3, 3, ""), secrets), phases.Up(), facts)
 	for _, s := range phasetest.StepsOf(planned) {
-		admits := s.Key.Name == linux.TunnelRulesPath || s.Key.Name == linux.TunnelFilterName
-		if !admits && s.Key.Host != "worker-3" && s.Key != (resource.Key{Kind: resource.KindNode, Name: "worker-3"}) {
+		if s.Key.Host != "worker-3" && s.Key != (resource.Key{Kind: resource.KindNode, Name: "worker-3"}) {
 			t.Errorf("a new worker changes %s %s", s.Verb, s.Key)
 		}
 	}

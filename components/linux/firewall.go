@@ -13,10 +13,16 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
 )
 
 // Firewall returns the configuration of the host's firewall, or nothing if the cluster does not manage it.
 func Firewall(n components.Node) []resource.Resource { return slices.Concat(Firewalld(n), ufw(n)) }
+
+// ManagesFirewall reports whether up configures a firewall, which is ufw or firewalld, on the hosts that run it.
+func ManagesFirewall(name string, s spec.HostSettings, f release.Format) bool {
+	return name == "ufw" && ManagesUFW(s, f) || name == "firewalld" && ManagesFirewalld(s, f)
+}
 
 // port is a port or a range, such as 30000-32767.
 type port struct{ protocol, numbers string }

@@ -3,7 +3,7 @@ package linux
 import (
 	"fmt"
 	"net/netip"
-	"slices"
+	"strconv"
 	"strings"
 
 	"clusterctl/components"
@@ -27,7 +27,7 @@ const tunnelUnit = `# Written by clusterctl.
 [Unit]
 Description=Filter of the pod network's tunnel port
 After=nftables.service
-Before=flanneld.service kubelet.service
+Before=clusterctl-policies.service flanneld.service kubelet.service
 
 [Service]
 Type=oneshot
@@ -39,71 +39,74 @@ ExecStop=-nft delete table ` + network.TunnelTable + `
 WantedBy=multi-user.target
 `
 
-// nft applies the file in one transaction. The forward chain stops pods, which other nodes see with their node's address.
+// tunnelRules names no node, so it stays the same when nodes join or leave. With flannel, clusterctl-policies fills the
+// sets, and renews the lease while it can keep them current. Without the lease, the rules block only pods.
+//
+// Other nodes see a pod's packets with the address of its node, so the chain forward must stop them. nft applies the file
+// in one transaction, and flushing a table keeps the elements of its sets.
 const tunnelRules = `# Written by clusterctl.
 add table %[1]s
-delete table %[1]s
+flush table %[1]s
 table %[1]s {
-	set ports { type inet_service; flags interval; auto-merge;%[2]s }
-	set peers4 { type ipv4_addr; flags interval; auto-merge;%[3]s }
-	set peers6 { type ipv6_addr; flags interval; auto-merge;%[4]s }
+	set nodes4 { type ipv4_addr; }
+	set nodes6 { type ipv6_addr; }
+	set lease { type inet_proto; flags timeout; timeout 1m; }
+	chain pods {
+		iifname "cni0" counter drop%[3]s
+	}
+	chain senders {
+		ip saddr @nodes4 accept
+		ip6 saddr @nodes6 accept%[4]s
+		meta l4proto @lease counter drop
+	}
+	chain received {
+		jump pods%[5]s
+		jump senders
+	}
+	chain forwarded {
+		ct direction reply accept%[6]s
+		jump pods
+		ip daddr @nodes4 jump senders
+		ip6 daddr @nodes6 jump senders
+	}
 	chain input {
 		type filter hook input priority -10; policy accept;
-		udp dport @ports ip saddr != @peers4 counter drop
-		udp dport @ports ip6 saddr != @peers6 counter drop
+		udp dport { %[2]s } jump received
 	}
 	chain forward {
 		type filter hook forward priority -10; policy accept;
-		udp dport @ports ip daddr @peers4 ip saddr != @peers4 counter drop
-		udp dport @ports ip6 daddr @peers6 ip6 saddr != @peers6 counter drop
+		udp dport { %[2]s } jump forwarded
 	}
 }
 `
 
-// TunnelPeers returns the senders that a node admits to its tunnel ports.
-func TunnelPeers(n components.Node) []netip.Prefix {
-	out := slices.Grow(n.Spec.Spec.Network.TunnelPeerRanges(), len(n.Inventory.Hosts))
-	for _, hosts := range [][]inventory.Host{n.Inventory.Hosts, n.Leaving} {
-		for i := range hosts { // This runs for each node, so it copies no host.
-			for _, a := range hosts[i].Addresses() {
-				if a.IsValid() && hosts[i].Role != inventory.Etcd { // An unlisted Node has no address.
-					out = append(out, netip.PrefixFrom(a, a.BitLen()))
-				}
-			}
-		}
-	}
-	slices.SortFunc(out, netip.Prefix.Compare)
-	return slices.Compact(out)
-}
-
-// TunnelFilter returns the rules that admit only TunnelPeers to a node's tunnel ports. Other peers need no restart.
+// TunnelFilter returns the rules that protect a node's tunnel ports. A change of them needs no restart.
 func TunnelFilter(n components.Node) []resource.Resource {
-	if n.Host.Role == inventory.Etcd || !network.FiltersTunnel(n.Spec.Spec.Network, n.Format) {
+	settings := n.Spec.Spec.Network
+	if n.Host.Role == inventory.Etcd || !network.FiltersTunnel(settings, n.Format) {
 		return nil
 	}
-	var ports, ipv4, ipv6 []byte
-	for _, p := range network.TunnelPorts(n.Spec.Spec.Network) {
-		ports = append(append(ports, separator...), strings.TrimPrefix(p.String(), "udp/")...)
+	var ports []string
+	for _, port := range network.TunnelPorts(settings) {
+		ports = append(ports, strconv.Itoa(port))
 	}
-	for _, p := range TunnelPeers(n) {
-		if p.Addr().Is4() {
-			ipv4 = p.AppendTo(append(ipv4, separator...))
-		} else {
-			ipv6 = p.AppendTo(append(ipv6, separator...))
-		}
-	}
-	return tunnelFilter(n.Host.Name, fmt.Appendf(nil, tunnelRules, network.TunnelTable, elements(ports), elements(ipv4), elements(ipv6)))
+	pods := settings.PodCIDRs()
+	return tunnelFilter(n.Host.Name, fmt.Appendf(nil, tunnelRules, network.TunnelTable, strings.Join(ports, ", "),
+		rulesFor("saddr", pods, "counter drop"), rulesFor("saddr", settings.TunnelPeerRanges(), "accept"),
+		rulesFor("daddr", pods, "counter drop"), rulesFor("daddr", pods, "accept")))
 }
 
-// separator precedes each element of a set.
-const separator = ",\n\t\t"
-
-// elements returns the clause that fills a set. nft rejects an empty list.
-func elements(list []byte) string {
-	if len(list) == 0 {
-		return ""
+// rulesFor returns a rule for each range, each on a new line.
+func rulesFor(field string, ranges []netip.Prefix, verdict string) string {
+	var out strings.Builder
+	for _, r := range ranges {
+		family := "ip6"
+		if r.Addr().Is4() {
+			family = "ip"
+		}
+		fmt.Fprintf(&out, "\n\t\t%s %s %s %s", family, field, r.Masked(), verdict)
 	}
-	return " elements = {" + string(list[1:]) + "\n\t};"
+	return out.String()
 }
 
 func tunnelFilter(host string, rules []byte) []resource.Resource {

@@ -96,7 +96,7 @@ func overFlannel(enforce bool) Network {
 			Devices: []string{"flannel.1", "flannel-v6.1"},
 			Tables:  []string{flannel.Table, flannel.Table6, policies.Table},
 			Chains:  []string{"FLANNEL-"},
-			Paths:   []string{flannel.ConflistPath, "/run/flannel", "/var/lib/cni/flannel", "/var/lib/cni/networks/cbr0", "/var/lib/cni/results/cbr0-*"},
+			Paths:   []string{flannel.ConflistPath, "/run/flannel", "/var/lib/cni/flannel", "/var/lib/cni/networks/cbr0", "/var/lib/cni/results/cbr0-*", policies.PeersDir},
 		},
 	}
 }

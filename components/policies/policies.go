@@ -24,6 +24,9 @@ func (Component) Name() string { return "clusterctl-policies" }
 // Table holds its rules, for IPv4 and IPv6.
 const Table = "inet clusterctl-policies"
 
+// PeersDir is where the program saves the addresses of the nodes, which it learns for the tunnel filter.
+const PeersDir = components.StampDir + "/tunnel"
+
 // ignore has the program take away what it wrote, and write nothing.
 const ignore = "--ignore"
 
@@ -55,7 +58,10 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		After: []string{"network-online.target", "clusterctl-balancer.service"}, Wants: []string{"network-online.target"},
 		Args: args, StartTimeout: 3 * time.Minute, Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 		Detached: true, // READY once it has seen all policies
-	}.On(n).IsolatedResources(n, components.Isolation{Reads: reads, Capabilities: "CAP_NET_ADMIN", Shown: []string{"/var/lib/cni/results"}, Writable: []string{"/proc/sys/net"}})
+	}.On(n).IsolatedResources(n, components.Isolation{
+		Reads: reads, Capabilities: "CAP_NET_ADMIN",
+		Shown: []string{"/var/lib/cni/results"}, Stores: []string{PeersDir}, Writable: []string{"/proc/sys/net"},
+	})
 	return slices.Concat(reads, []resource.Resource{gate(host)}, unit), err
 }
 
@@ -70,7 +76,7 @@ func Certificate(h inventory.Host) pki.Request {
 	}
 }
 
-// Objects gives the access that the program needs: to read policies, and which pods and namespaces they mean.
+// Objects gives the access that the program needs: to read policies, which pods and namespaces they mean, and the nodes.
 func Objects() ([]resource.Resource, error) {
 	const version = "rbac.authorization.k8s.io/v1"
 	read := []string{"get", "list", "watch"}
@@ -78,7 +84,7 @@ func Objects() ([]resource.Resource, error) {
 		&rbacv1.ClusterRole{
 			TypeMeta: metav1.TypeMeta{APIVersion: version, Kind: "ClusterRole"}, ObjectMeta: metav1.ObjectMeta{Name: pki.PoliciesUser},
 			Rules: []rbacv1.PolicyRule{
-				{APIGroups: []string{""}, Resources: []string{"pods", "namespaces"}, Verbs: read},
+				{APIGroups: []string{""}, Resources: []string{"pods", "namespaces", "nodes"}, Verbs: read},
 				{APIGroups: []string{"networking.k8s.io"}, Resources: []string{"networkpolicies"}, Verbs: read},
 			},
 		},

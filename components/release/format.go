@@ -21,8 +21,9 @@ const (
 	Format9 = 9 // the record lists the defaults that the cluster lacks
 
 	Format10 = 10 // hosts filter the pod network's tunnel port
+	Format11 = 11 // nodes learn the peers of that filter from the API
 
-	NewestFormat = Format10 // of every cluster that this clusterctl changes; it cannot change a newer one
+	NewestFormat = Format11 // of every cluster that this clusterctl changes; it cannot change a newer one
 )
 
 // Format is a cluster's format record, stored in its state and on each host. Loading it migrates it; see Stored.

@@ -116,7 +116,7 @@ func ArchitecturesFrom(own string) []string {
 
 // sharedComponents are the same for all Kubernetes versions.
 func sharedComponents() []Component {
-	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), ownAt("balancer", "v1.2.0"), own("renewal"), own("policies"), ownAt("fetch", "v1.1.0"), Netfilter(), ownAt("vip", "v1.1.0"), offsite(),
+	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), ownAt("balancer", "v1.2.0"), own("renewal"), ownAt("policies", "v1.1.0"), ownAt("fetch", "v1.1.0"), Netfilter(), ownAt("vip", "v1.1.0"), offsite(),
 		metricsServer(), localPath(), traefik(), metalLB(), autoscaler(), conformanceTools()}
 }
 

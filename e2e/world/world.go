@@ -179,10 +179,10 @@ func (w *World) Inflict(fault history.Fault, name string) {
 	w.settle()
 }
 
-// Violations returns the invariants that runs have broken since the last call.
+// Violations returns the invariants that runs have broken since the last call, and a present split of the pod network.
 func (w *World) Violations() (out []history.Violation) {
 	defer w.enter()()
-	out, w.violations = w.violations, nil
+	out, w.violations = append(w.violations, w.splitPodNetwork()...), nil
 	return out
 }
 

@@ -3,6 +3,7 @@ package spec
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 )
 
 // TunnelPeerRanges returns the valid entries of TunnelPeers. An address becomes a range with one member.
@@ -29,8 +30,13 @@ func (v *validator) checkTunnelPeers() {
 		v.add(path, "does not apply to Calico, which filters its tunnels itself", "list the peers as external nodes in the FelixConfiguration")
 	}
 	for i, text := range n.TunnelPeers {
-		if _, ok := parsePeer(text); !ok {
+		switch peer, ok := parsePeer(text); {
+		case !ok:
 			v.add(path.Index(i), fmt.Sprintf("must be an IP address or a CIDR without host bits, such as 192.0.2.0/24, got %q", text), "")
+		case peer.IsSingleIP() && peer.Addr().IsUnspecified():
+			v.warn(path.Index(i), "admits no sender", "to admit any sender, list 0.0.0.0/0 and ::/0")
+		case peer.Bits() > 0 && slices.ContainsFunc(n.PodCIDRs(), peer.Overlaps):
+			v.warn(path.Index(i), "overlaps spec.network.podCIDR, but the tunnel filter always blocks pods", "list only the senders outside the cluster")
 		}
 	}
 }

@@ -6,12 +6,13 @@ import (
 	"testing"
 )
 
+func parseNetwork(network string) (*Cluster, error) {
+	return Parse("spec.yaml", []byte("{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, "+
+		"spec: {kubernetes: {version: v1.37.4}, provider: {local: {}}, controlPlane: {replicas: 1}, network: {"+network+"}}}"))
+}
+
 func TestTunnelPeersAreAddressesOrRanges(t *testing.T) {
-	parse := func(network string) (*Cluster, error) {
-		return Parse("spec.yaml", []byte("{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, "+
-			"spec: {kubernetes: {version: v1.37.4}, provider: {local: {}}, controlPlane: {replicas: 1}, network: {"+network+"}}}"))
-	}
-	c, err := parse(`tunnelPeers: [192.0.2.1, "2001:db8::/64"]`)
+	c, err := parseNetwork(`tunnelPeers: [192.0.2.1, "2001:db8::/64"]`)
 	if err != nil || fmt.Sprint(c.Spec.Network.TunnelPeerRanges()) != "[192.0.2.1/32 2001:db8::/64]" {
 		t.Errorf("error %v", err)
 	}
@@ -23,8 +24,30 @@ func TestTunnelPeersAreAddressesOrRanges(t *testing.T) {
 		`tunnelPeers: ["::ffff:192.0.2.1"]`:     invalid,
 		"cni: calico, tunnelPeers: [192.0.2.1]": "list the peers as external nodes in the FelixConfiguration",
 	} {
-		if _, err := parse(network); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseNetwork(network); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", network, err, want)
+		}
+	}
+}
+
+func TestTunnelPeersWarnIfTheyAdmitLessThanTheySeemTo(t *testing.T) {
+	for peers, want := range map[string]string{
+		"0.0.0.0":           "to admit any sender, list 0.0.0.0/0 and ::/0",
+		`"::"`:              "to admit any sender, list 0.0.0.0/0 and ::/0",
+		"10.0.0.0/8":        "list only the senders outside the cluster",
+		`0.0.0.0/0, "::/0"`: "",
+		"192.0.2.0/24":      "",
+	} {
+		c, err := parseNetwork("podCIDR: 10.244.0.0/16, tunnelPeers: [" + peers + "]")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		for _, warning := range c.Warnings {
+			got += string(warning.Suggestion)
+		}
+		if got != want {
+			t.Errorf("%s: the warnings suggest %q, want %q", peers, got, want)
 		}
 	}
 }

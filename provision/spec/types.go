@@ -314,7 +314,7 @@ type Network struct {
 	MTU int `json:"mtu,omitempty" jsonschema:"minimum=576,maximum=65000"`
 	// UDP port of the VXLAN tunnels. Not valid with cni: none. Change it where the network drops 8472, as VMware NSX does. A change interrupts pod traffic between nodes until "up" has restarted the CNI on all of them. Default 8472 (Calico: 4789).
 	VXLANPort int `json:"vxlanPort,omitempty" jsonschema:"minimum=1024,maximum=29999"`
-	// Addresses or CIDRs, besides those of the nodes, that may send to the tunnel ports: the VXLAN port of flannel or Cilium, and the UDP entries of ports. With both 0.0.0.0/0 and ::/0, nodes have no filter. Other firewalls need their own rules. Not valid with Calico.
+	// Addresses or CIDRs, besides those of the nodes, that may send to flannel's VXLAN port. With other CNIs, the filter blocks only pods. With both 0.0.0.0/0 and ::/0, nodes have no filter. Other firewalls need their own rules. Not valid with Calico.
 	TunnelPeers []string `json:"tunnelPeers,omitempty"`
 
 	// EnforcementPending is set for a run that must not yet enforce NetworkPolicies by default in every kube-proxy mode.

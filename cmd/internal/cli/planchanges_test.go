@@ -184,7 +184,7 @@ func TestPlanShowsWhatChanges(t *testing.T) {
 		{name: "chart-value", change: func(c *reviewedCluster) {
 			c.installChart(`{"replicas": 1, "image": {"tag": "1.4.0"}, "login": "old-canary"}`, "{replicas: 3, image: {tag: 1.5.0}}")
 		}},
-		{name: "removed-worker", reads: 1, change: func(c *reviewedCluster) { c.edit(c.hosts.Hosts("worker-1", "worker-2"), c.hosts.Hosts("worker-1")) }},
+		{name: "removed-worker", change: func(c *reviewedCluster) { c.edit(c.hosts.Hosts("worker-1", "worker-2"), c.hosts.Hosts("worker-1")) }},
 		{name: "version", version: "v1.36.8", reads: 3, change: func(c *reviewedCluster) { c.edit("v1.36.8", "v1.37.4") }},
 		{name: "edited-file", reads: 2, change: func(c *reviewedCluster) {
 			c.editFile("cp-1", "/etc/systemd/system/kube-apiserver.service", "--profiling=false", "--profiling=true --v=6")

@@ -126,6 +126,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:etcd partition:etcd-1 job:certificates=0 rotate:etcd=1",
 		"found:1 partition:w-1 restore=4",
 		"found:1 power-off:w-2 remove:w-1=1",
+		"found:1 power-off:w-2 grow=4 heal settle job:backup=0",
 		"found:etcd revoke:state@103:power-off:cp-2 older-state",
 		"found:etcd replace:etcd-3@22:lose-disk:etcd-1",
 		"found:1 rotate:service-account-key older-state grow shrink:cp-3",

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -87,30 +86,22 @@ func TestDormantPoliciesAndWebhooksStopOnlyUp(t *testing.T) {
 	})
 }
 
-func (s *site) admits(name, peer string) bool {
-	return strings.Contains(s.Read(name, linux.TunnelRulesPath), "\t"+peer+"/32")
-}
-
-func TestTunnelFilterFollowsTheHostsWithoutRestarts(t *testing.T) {
+func TestTunnelFilterStaysTheSameWhenNodesJoinAndLeave(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach("cp-1 w-1")
-		added := s.Address("w-2").String()
-		if !s.admits("w-1", s.Address("cp-1").String()) || s.admits("w-1", added) {
-			t.Fatalf("the rules of w-1:\n%s", s.Read("w-1", linux.TunnelRulesPath))
-		}
+		rules := s.Read("w-1", linux.TunnelRulesPath)
 		changes := s.record(`daemon|eviction|: (begin|start|restart|stop) `)
 		s.reach("cp-1 w-1 w-2")
-		firstStart := slices.IndexFunc(*changes, func(c string) bool { return strings.Contains(c, "flanneld") })
-		for i, change := range *changes {
-			if !strings.HasPrefix(change, "w-2") && (!strings.HasSuffix(change, "daemon "+linux.TunnelFilterName) || i > firstStart) {
-				t.Errorf("step %d is %q, and the new host's network starts in step %d", i, change, firstStart)
+		for _, change := range *changes {
+			if !strings.HasPrefix(change, "w-2") {
+				t.Errorf("a new worker causes the step %q", change)
 			}
 		}
-		if !s.admits("cp-1", added) || !s.admits("w-1", added) {
-			t.Error("the new host is not admitted")
+		if rules == "" || s.Read("w-1", linux.TunnelRulesPath) != rules || s.Read("w-2", linux.TunnelRulesPath) != rules {
+			t.Errorf("the nodes do not all have the rules:\n%s", rules)
 		}
-		if s.reach("cp-1 w-1"); s.admits("w-1", added) || s.Read("w-2", linux.TunnelRulesPath) != "" {
-			t.Error("the removed host is admitted, or keeps its rules")
+		if s.reach("cp-1 w-1"); s.Read("w-1", linux.TunnelRulesPath) != rules || s.Read("w-2", linux.TunnelRulesPath) != "" {
+			t.Error("the removed host changes the rules of another, or keeps its own")
 		}
 		s.more = `network: {tunnelPeers: [0.0.0.0/0, "::/0"]},`
 		if s.reach("cp-1 w-1"); s.Read("w-1", linux.TunnelRulesPath) != "" {
@@ -119,21 +110,18 @@ func TestTunnelFilterFollowsTheHostsWithoutRestarts(t *testing.T) {
 	})
 }
 
-func TestTunnelPeerOutsideTheSpecStopsUpUntilItIsNamed(t *testing.T) {
+func TestTunnelFilterNeedsNoChoiceForANodeBehindNAT(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach("cp-1")
 		s.ageToFormat9("cp-1")
-		s.exits(2, "plan --detailed-exitcode", "new default: nodes accept the pod network's tunnel packets only from each other")
+		s.exits(2, "plan --detailed-exitcode", "new default: pods cannot send to the pod network's tunnel port")
 		node, err := s.api("cp-1").CoreV1().Nodes().Get(t.Context(), "cp-1", metav1.GetOptions{})
 		must(t, err)
-		metav1.SetMetaDataAnnotation(&node.ObjectMeta, "flannel.alpha.coreos.com/public-ip", "192.0.2.7") // as behind NAT
+		metav1.SetMetaDataAnnotation(&node.ObjectMeta, "flannel.alpha.coreos.com/public-ip", "192.0.2.7")
 		_, err = s.api("cp-1").CoreV1().Nodes().Update(t.Context(), node, metav1.UpdateOptions{})
 		must(t, err)
-		s.exits(3, "up --yes", "the nodes would drop tunnel packets from 192.0.2.7 (node cp-1)",
-			"add these addresses to spec.network.tunnelPeers; to admit any sender, list 0.0.0.0/0 and ::/0")
-		s.more = "network: {tunnelPeers: [192.0.2.7]},"
-		if s.reach("cp-1"); !s.admits("cp-1", "192.0.2.7") {
-			t.Error("the peer is not admitted")
+		if s.reach("cp-1"); s.format().Lacks(release.TunnelFilter) {
+			t.Error("the filter is still pending")
 		}
 	})
 }

@@ -57,8 +57,8 @@ func changedDefaults(c *cluster.Model) []changedDefault {
 			flannel && s.Network.NetworkPolicies == "" && s.Network.KubeProxy != "nftables", nil},
 		{release.WebhookDenial, "the API servers deny a request if its authorization webhook fails",
 			slices.ContainsFunc(s.Authorization.Webhooks, func(w spec.AccessWebhook) bool { return w.FailurePolicy == "" }), plain(webhookChoice)},
-		{release.TunnelFilter, "nodes accept the pod network's tunnel packets only from each other and from spec.network.tunnelPeers",
-			len(network.TunnelPorts(s.Network)) > 0, tunnelChoice},
+		{release.TunnelFilter, "pods cannot send to the pod network's tunnel port; with flannel, only nodes and spec.network.tunnelPeers can",
+			len(network.TunnelPorts(s.Network)) > 0, nil},
 	}
 }
 

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"testing"
 
 	"clusterctl/components"
@@ -26,5 +27,34 @@ func TestFirewallCheckWarnsAboutWideEtcdRules(t *testing.T) {
 		if (len(found) == 1) != tt.warns || tt.warns && (found[0].Remedy != advice || found[0].Severity != finding.SeverityWarning) {
 			t.Errorf("%+v: found %+v", tt, found)
 		}
+	}
+}
+
+func TestPlanNamesTheSkippedFirewallsThatWillBlockANewNode(t *testing.T) {
+	const advice = "; as soon as the host is available, update it: clusterctl up"
+	for name, tt := range map[string]struct {
+		status cluster.HostStatus
+		joins  bool
+		kept   release.Defaults
+		want   []string
+	}{
+		"unreachable": {cluster.HostStatus{Scope: cluster.Excluded}, true, 0,
+			[]string{"warning: if it runs ufw or firewalld, it will block pod traffic from worker-2" + advice}},
+		"untouched with ufw": {cluster.HostStatus{Scope: cluster.Untouched, Facts: &components.HostFacts{UFW: true}}, true, 0,
+			[]string{"warning: its firewall will block pod traffic from worker-2" + advice}},
+		"no firewall": {cluster.HostStatus{Scope: cluster.Untouched, Facts: &components.HostFacts{}}, true, 0, nil},
+		"not managed": {cluster.HostStatus{Scope: cluster.Excluded}, true, release.UFW | release.Firewalld, nil},
+		"not skipped": {cluster.HostStatus{Facts: &components.HostFacts{UFW: true}}, true, 0, nil},
+		"standby":     {cluster.HostStatus{Scope: cluster.Excluded, Condition: cluster.Standby}, true, 0, nil},
+		"no new node": {cluster.HostStatus{Scope: cluster.Excluded}, false, 0, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 2, ""), phasetest.NewSecrets(t))
+			c.Format.Kept, c.Hosts, c.Before.Hosts = tt.kept, map[string]cluster.HostStatus{"worker-1": tt.status}, slices.Clone(c.Inventory.Hosts)
+			if tt.joins {
+				c.Before.Hosts = c.Before.Hosts[:2]
+			}
+			requireResults(t, plain(skippedFirewalls), gettingDefaults(c), tt.want...)
+		})
 	}
 }

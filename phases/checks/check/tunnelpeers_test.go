@@ -3,34 +3,24 @@ package check
 import (
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
+	"clusterctl/components/release"
+	"clusterctl/phases/model/observe"
 	"clusterctl/provision/spec"
 )
 
-func TestTunnelFilterNeedsAChoiceForNodesOutsideTheSpec(t *testing.T) {
-	c := sshCluster(t, "  network: {cni: none, daemonSet: kube-flannel/kube-flannel-ds}\n")
-	node := func(name, address string) *corev1.Node {
-		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: address}}}}
-	}
-	member := node("cp-1", c.Inventory.Hosts[0].Address.String())
-	requireResults(t, newDefaults, gettingDefaults(c, member))
-	in := gettingDefaults(c, member, node("windows", "203.0.113.9"))
-	requireResults(t, newDefaults, in, "error: the nodes would drop tunnel packets from 203.0.113.9 (node windows)")
-	c.Spec.Spec.Network.TunnelPeers = []string{"203.0.113.0/24"}
-	requireResults(t, newDefaults, in)
+func TestTunnelFilterWarnsOfNodesThatDoNotLearnTheirPeers(t *testing.T) {
+	in := gettingDefaults(sshCluster(t, ""))
+	requireResults(t, plain(openTunnels), in)
+	in.Observed.Vitals = map[string]observe.Vitals{"worker-1": observe.ParseVitals("tunnel-lease expired\n")}
+	requireResults(t, plain(openTunnels), in, "warning: the tunnel filter of worker-1 blocks only pods, because it does not learn the addresses of the nodes; "+
+		`if an earlier release built the bundle, rebuild it and run "up"; otherwise, read the unit's log: clusterctl ssh`)
+	in.Cluster.Format.Pending = release.TunnelFilter
+	requireResults(t, plain(openTunnels), in)
 }
 
-func TestTunnelFilterNeedsAChoiceInAClusterMesh(t *testing.T) {
-	c := sshCluster(t, "  network: {cni: cilium}\n")
-	withID := func(id string) Input {
-		return gettingDefaults(c, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "cilium-config"}, Data: map[string]string{"cluster-id": id}})
-	}
-	requireResults(t, newDefaults, withID("0"))
-	requireResults(t, newDefaults, withID("2"), "error: the other clusters of a Cilium Cluster Mesh")
-	c.Spec.Spec.Network.TunnelPeers = []string{"203.0.113.0/24"}
-	requireResults(t, newDefaults, withID("2"))
+func TestTunnelFilterWarnsThatItBlocksOnlyPodsWithOtherCNIs(t *testing.T) {
+	requireResults(t, plain(openTunnels), gettingDefaults(sshCluster(t, "  network: {cni: cilium}\n")), "warning: make sure that a firewall admits only the nodes to UDP port 8472")
+	requireResults(t, plain(openTunnels), gettingDefaults(sshCluster(t, "  network: {cni: calico}\n")))
 }
 
 func TestANewWebhookNeedsNoChoice(t *testing.T) {

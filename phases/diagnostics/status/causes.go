@@ -20,15 +20,16 @@ import (
 
 // Codes of the problems that explain others. CrashCode is followed by the name of the unit.
 const (
-	CrashCode = "crash-loop/"
-	oldCACode = "outdated-ca"
+	CrashCode    = "crash-loop/"
+	oldCACode    = "outdated-ca"
+	firewallCode = "outdated-firewall"
 	// FaultyCode is the code of an etcd member or API server that runs and does not serve, while another one does.
 	FaultyCode = "not-serving"
 )
 
 // IsCause reports whether a problem is likely to cause others.
 func IsCause(f finding.Finding) bool {
-	return f.Code == oldCACode || f.Code == FaultyCode || f.Code == "revocation" || strings.HasPrefix(f.Code, CrashCode)
+	return f.Code == oldCACode || f.Code == firewallCode || f.Code == FaultyCode || f.Code == "revocation" || strings.HasPrefix(f.Code, CrashCode)
 }
 
 // crashes reports the units of a host that are in a crash loop, each with its last fatal error.

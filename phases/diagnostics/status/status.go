@@ -204,6 +204,7 @@ func Read(ctx context.Context, e *engine.Env, seen cluster.Snapshot, stored *pki
 	s.warnOutdatedState(c)
 	s.readComponents(c, note)
 	s.compareMTUs(c, note)
+	s.compareFirewalls(c, note)
 	e.Use(c.Excluding(s.away()...))
 	s.readVirtualIP(ctx, e, note)
 	s.readNodes(ctx, e, note)

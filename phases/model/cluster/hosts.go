@@ -42,7 +42,7 @@ func (c *Model) FirewallsWithoutLeavers() []resource.Resource {
 	for _, h := range c.InScope(c.Inventory.Hosts) {
 		n := c.Node(h)
 		n.Leaving = deferred
-		out = slices.Concat(out, linux.Firewall(n), linux.TunnelFilter(n))
+		out = append(out, linux.Firewall(n)...)
 	}
 	return out
 }

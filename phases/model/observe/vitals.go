@@ -52,6 +52,11 @@ type Vitals struct {
 	CNIConfigs []string       // paths
 	EtcdDisk   FreeSpace
 
+	// Admitted has the addresses of the cluster's hosts that an active ufw or firewalld lists, by the name of the firewall.
+	Admitted map[string][]netip.Addr
+	// TunnelLeaseExpired is set if the host has the tunnel filter, and nothing tells that filter the addresses of the nodes.
+	TunnelLeaseExpired bool
+
 	RestoreTest RestoreTest
 	Unattended  time.Time // when the first certificate expires that the host cannot renew; zero if unknown
 	Unrenewed   string    // a certificate whose renewal has failed
@@ -97,7 +102,7 @@ func ReadVitals(ctx context.Context, h host.Host, entry inventory.Host, units []
 // ParseVitals reads the output of VitalsScript. It ignores lines that it does not know.
 func ParseVitals(text string) Vitals {
 	v := Vitals{Installed: map[string][]string{}, Restarts: map[string][]time.Time{}, Starts: ReadStarts(text),
-		devices: map[netip.Addr]string{}, mtus: map[string]int{}}
+		Admitted: map[string][]netip.Addr{}, devices: map[netip.Addr]string{}, mtus: map[string]int{}}
 	for line := range strings.Lines(text) {
 		kind, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if words := strings.Fields(rest); len(words) > 0 {
@@ -138,6 +143,12 @@ func (v *Vitals) readLine(kind, rest string, words []string) {
 		v.mtus[words[0]] = int(number(words[1]))
 	case kind == "cni":
 		v.CNIConfigs = append(v.CNIConfigs, rest)
+	case kind == "admits" && more:
+		if address, err := netip.ParseAddr(words[1]); err == nil {
+			v.Admitted[words[0]] = append(v.Admitted[words[0]], address)
+		}
+	case kind == "tunnel-lease":
+		v.TunnelLeaseExpired = true
 	case kind == "etcd-disk" && len(words) == 4:
 		v.EtcdDisk = FreeSpace{uint64(number(words[0])), uint64(number(words[1])), uint64(number(words[2])), uint64(number(words[3]))}
 	case kind == "proven" && more:

@@ -43,6 +43,11 @@ date '+now %s'
 [ ! -f /etc/kubernetes/pki/ca.crt ] || echo "cluster-ca $(sha256sum </etc/kubernetes/pki/ca.crt)"
 ip -o addr show scope global 2>/dev/null
 grep -s '' /sys/class/net/*/mtu | sed 's,^/sys/class/net/,mtu ,; s,/mtu:, ,'
+# An element of the set expires, unless clusterctl-policies renews it.
+lease=$(nft list set inet clusterctl-tunnel lease 2>/dev/null) && case $lease in *elements*) ;; *) echo 'tunnel-lease expired' ;; esac
+! grep -qsx ENABLED=yes /etc/ufw/ufw.conf || sed -n 's/^allow from \(.*\) to any app clusterctl$/admits ufw \1/p' /etc/ufw/clusterctl.rules 2>/dev/null
+[ ! -f /etc/firewalld/ipsets/clusterctl.xml ] || ! systemctl is-active --quiet firewalld ||
+  sed -n 's,^ *<entry>\(.*\)</entry>$,admits firewalld \1,p' /etc/firewalld/ipsets/clusterctl.xml
 for f in /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist /etc/cni/net.d/*.json; do [ ! -f "$f" ] || printf 'cni %s\n' "$f"; done
 sed -n 's/^clusterctl_proven_restore_\([a-z]*\)[a-z_]* \([0-9]*\)$/proven \1 \2/p' /var/lib/clusterctl/etcd-drill.prom 2>/dev/null || :
 sed -n -e 's/^clusterctl_unattended_until_timestamp_seconds \([0-9]*\)$/unattended \1/p' \

@@ -1,5 +1,6 @@
 // Command clusterctl-policies has a host's kernel enforce the NetworkPolicies of its cluster for the pods there. The
-// rules are a table of nftables, which works while the program is stopped, restarted or replaced.
+// rules are a table of nftables, which works while the program is stopped, restarted or replaced. It also tells the
+// host's tunnel filter the addresses of the cluster's nodes.
 package main
 
 import (
@@ -45,13 +46,20 @@ func main() {
 	defer stop()
 	h := &health{problem: errors.New("the API server has not responded yet")}
 	err := h.serve(ctx, *healthz)
+	var client kubernetes.Interface
+	if err == nil && *kubeconfig != "" {
+		client, err = connect(*kubeconfig)
+	}
+	if err == nil && client != nil {
+		err = learnPeers(ctx, client)
+	}
 	switch {
 	case err != nil:
 	case *ignore:
 		rules := new(table)
 		keep(ctx, h, nil, nil, func(ctx context.Context) (int, error) { return 0, rules.withoutPolicies(ctx, *guard) })
 	default:
-		err = enforce(ctx, *kubeconfig, *node, *guard, h)
+		err = enforce(ctx, client, *node, *guard, h)
 	}
 	if err != nil {
 		klog.ErrorS(err, "Exiting")
@@ -59,18 +67,32 @@ func main() {
 	}
 }
 
-// enforce runs until ctx ends. An error means that the program was started wrongly; everything else is tried again.
-func enforce(ctx context.Context, kubeconfig, node, guarded string, h *health) error {
+func connect(kubeconfig string) (kubernetes.Interface, error) {
 	transport.CertCallbackRefreshDuration = certificateEvery
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
-		return fmt.Errorf("cannot read the kubeconfig: %w", err)
+		return nil, fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
 	config.ContentType = runtime.ContentTypeProtobuf
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return fmt.Errorf("cannot use the kubeconfig %s: %w", kubeconfig, err)
+		return nil, fmt.Errorf("cannot use the kubeconfig %s: %w", kubeconfig, err)
 	}
+	return client, nil
+}
+
+// learnPeers keeps the tunnel filter up to date in the background, whether or not policies are enforced.
+func learnPeers(ctx context.Context, client kubernetes.Interface) error {
+	learner, err := newPeerLearner(client, peersPath)
+	if err != nil {
+		return err
+	}
+	go learner.run(ctx)
+	return nil
+}
+
+// enforce runs until ctx ends. An error means that the program was started wrongly; everything else is tried again.
+func enforce(ctx context.Context, client kubernetes.Interface, node, guarded string, h *health) error {
 	e, err := newEnforcer(client, node, "/var/lib/cni/results", h)
 	if err != nil {
 		return err
