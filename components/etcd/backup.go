@@ -3,7 +3,6 @@ package etcd
 import (
 	"cmp"
 	_ "embed"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -71,9 +70,6 @@ func backups(n components.Node) ([]res.Resource, error) {
 	), nil
 }
 
-//go:embed legacyprune.sh
-var legacyPrune string
-
 // backupProgram returns the backup script, and the binaries and files that it uses.
 func backupProgram(n components.Node) (res.File, []res.Resource, error) {
 	helpers, upload, err := offsite.Upload(n, BackupDir)
@@ -81,16 +77,11 @@ func backupProgram(n components.Node) (res.File, []res.Resource, error) {
 		return res.File{}, nil, err
 	}
 	binary, prune, err := offsite.Prune(n)
-	switch {
-	case errors.Is(err, offsite.ErrFixedRetention):
-		prune = legacyPrune
-	case err != nil:
+	if err != nil {
 		return res.File{}, nil, err
-	default:
-		helpers = append(helpers, binary)
 	}
 	text := strings.NewReplacer("ETCDCTL", components.Etcdctl, "PRUNE", prune, "UPLOAD", cmp.Or(upload, ":"), "OFFSITE", strconv.Itoa(min(len(upload), 1))).Replace(script)
-	return res.File{Host: n.Host.Name, Path: backupScript, Mode: 0o755, Content: []byte(text)}, helpers, nil
+	return res.File{Host: n.Host.Name, Path: backupScript, Mode: 0o755, Content: []byte(text)}, append(helpers, binary...), nil
 }
 
 // nights are the days of the week of the one with index i of n.

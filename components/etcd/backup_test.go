@@ -123,35 +123,19 @@ func TestFailedUploadFailsTheBackupAfterItIsSaved(t *testing.T) {
 	}
 }
 
-func TestEarlierBundlesPruneWithTheDefaultPolicy(t *testing.T) {
-	h := newBackupHost(t, legacyPrune)
-	all, want := []retention.Backup{{Name: h.name(0), Taken: h.now}}, []string{"by-hand.db", "etcd-20279999T000000Z.db"}
-	h.add(t, want...)
-	want[1] = "ahead-" + want[1]
-	for age := 30 * time.Minute; age < 40*24*time.Hour; age += 30*time.Minute + age/20 {
-		all = append(all, retention.Backup{Name: h.name(age), Taken: h.now.Add(-age)})
-		h.add(t, h.name(age))
-	}
-	policy, err := offsite.Policy(&spec.Cluster{})
+func TestBackupWithAnEarlierBundleSucceedsAndPrunesNothing(t *testing.T) {
+	binary, prune, err := offsite.Prune(components.Node{Spec: &spec.Cluster{}})
 	must(t, err)
-	expired := policy.Expired(all, "", h.now)
-	for _, b := range all {
-		if !slices.Contains(expired, b) {
-			want = append(want, b.Name)
-		}
-	}
-	out, err := h.run()
-	if got := h.files(t, "*.db"); err != nil || len(expired) < 10 || !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		t.Errorf("files %v, want %v; error %v, output %s", got, want, err, out)
+	h := newBackupHost(t, prune)
+	h.add(t, h.name(1000*time.Hour), h.name(1001*time.Hour))
+	if out, err := h.run(); err != nil || len(binary) > 0 || len(h.files(t, "*.db")) != 3 || !strings.Contains(out, "the bundle lacks clusterctl-prune") {
+		t.Errorf("files %v, binary %v, error %v, output %s", h.files(t, "*"), binary, err, out)
 	}
 }
 
 func TestRetentionOfTheSpecReachesTheHost(t *testing.T) {
 	n := components.Node{Spec: &spec.Cluster{}}
 	n.Spec.Spec.Etcd.BackupEvery, n.Spec.Spec.Etcd.BackupRetention.Daily = "1h", "90d"
-	if _, _, err := backupProgram(n); err == nil || !strings.Contains(err.Error(), `no artifact "clusterctl-prune"; rebuild the bundle`) {
-		t.Errorf("an earlier bundle would prune with the default policy: error %v", err)
-	}
 	n.Binaries = map[string]components.Binary{offsite.PruneName: {Version: "v1.1.0"}}
 	file, helpers, err := backupProgram(n)
 	const command = "\n/opt/clusterctl/offsite/v1.1.0/clusterctl-prune --all=1h0m0s --hourly=24h0m0s --daily=2160h0m0s --weekly=672h0m0s .\n"

@@ -1,7 +1,6 @@
 package offsite
 
 import (
-	"errors"
 	"fmt"
 
 	"clusterctl/components"
@@ -13,31 +12,25 @@ import (
 // PruneName is the binary that applies the retention policy to a host's snapshots.
 const PruneName = "clusterctl-prune"
 
-// ErrFixedRetention means that the bundle predates PruneName, and that the spec asks for the policy that such bundles apply.
-var ErrFixedRetention = errors.New("the bundle has a fixed retention policy")
-
 // Policy returns the spec's retention policy.
 func Policy(s *spec.Cluster) (retention.Policy, error) {
 	periods, err := s.Spec.Etcd.BackupRetention.Periods()
 	return retention.Policy(periods), err
 }
 
-// NeedsPrune reports whether the spec's hosts apply a retention policy that an earlier bundle cannot.
-func NeedsPrune(s *spec.Cluster) bool {
-	wanted, invalid := s.Spec.Etcd.BackupRetention.Periods()
-	fixed, err := spec.BackupRetention{}.Periods()
-	return s.BackupEvery() > 0 && s.Spec.Etcd.External == nil && (invalid != nil || err != nil || wanted != fixed)
-}
+// Prunes reports whether the spec's hosts take snapshots, and so prune them.
+func Prunes(s *spec.Cluster) bool { return s.BackupEvery() > 0 && s.Spec.Etcd.External == nil }
 
-// Prune returns the binary and the command that prune the working directory.
-func Prune(n components.Node) (binary resource.Artifact, command string, err error) {
-	if _, ok := n.Binaries[PruneName]; !ok && !NeedsPrune(n.Spec) {
-		return binary, "", ErrFixedRetention
+// Prune returns the binary and the command that prune the working directory. A restore or a revocation must work with a
+// bundle that lacks the binary, so the command then only says that.
+func Prune(n components.Node) (binary []resource.Resource, command string, err error) {
+	if _, ok := n.Binaries[PruneName]; !ok {
+		return nil, "echo 'the bundle lacks " + PruneName + ", so snapshots are deleted only when space is low' >&2", nil
 	}
 	p, err := Policy(n.Spec)
 	if err != nil {
-		return binary, "", err
+		return nil, "", err
 	}
-	binary, err = n.Program(PruneName, "offsite", PruneName)
-	return binary, fmt.Sprintf("%s --all=%s --hourly=%s --daily=%s --weekly=%s .", binary.Path, p.All, p.Hourly, p.Daily, p.Weekly), err
+	program, err := n.Program(PruneName, "offsite", PruneName)
+	return []resource.Resource{program}, fmt.Sprintf("%s --all=%s --hourly=%s --daily=%s --weekly=%s .", program.Path, p.All, p.Hourly, p.Daily, p.Weekly), err
 }

@@ -201,7 +201,7 @@ func (p *Provider) ensure(ctx context.Context, s *spec.Cluster, to event.Sink, s
 	if err := p.ensureNetwork(l); err != nil {
 		return inventory.Inventory{}, err
 	}
-	if err := p.ensurePowerService(ctx, l, s.Spec.Provider.Local.PowerService()); err != nil {
+	if err := p.ensurePowerService(l, s.Spec.Provider.Local.PowerService()); err != nil {
 		return inventory.Inventory{}, err
 	}
 	if err := fanout.Each(ctx, parallel, slices.DeleteFunc(slices.Clone(l.hosts.Hosts), skip), func(_ int, h inventory.Host) error { return mk.ensureHost(ctx, h) }); err != nil {

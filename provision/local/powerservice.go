@@ -44,7 +44,6 @@ type powerSettings struct {
 	Subnets                  []netip.Prefix
 	Hosts                    inventory.Inventory
 	Autoscaled               []string
-	ChecksToken              bool // false if an earlier release has started the service
 }
 
 func (p *Provider) powerSettingsPath(l layout) string {
@@ -71,21 +70,14 @@ func listening(address netip.AddrPort) bool {
 }
 
 // ensurePowerService starts a process that stands in for a cloud's API. It outlives this one.
-func (p *Provider) ensurePowerService(ctx context.Context, l layout, address netip.AddrPort) error {
+func (p *Provider) ensurePowerService(l layout, address netip.AddrPort) error {
 	path := p.powerSettingsPath(l)
 	if len(l.autoscaled) == 0 {
 		return os.RemoveAll(path)
 	}
-	settings, err := json.Marshal(powerSettings{p.opts.StateDir, p.opts.CacheDir, p.opts.Runc, l.cluster, l.subnets, l.hosts, l.autoscaled, true})
+	settings, err := json.Marshal(powerSettings{p.opts.StateDir, p.opts.CacheDir, p.opts.Runc, l.cluster, l.subnets, l.hosts, l.autoscaled})
 	if err != nil {
 		return err
-	}
-	if old, err := readPowerSettings(path); err == nil && !old.ChecksToken {
-		ctx, cancel := context.WithTimeout(ctx, time.Minute)
-		defer cancel()
-		if err := cmp.Or(os.Remove(path), poll(ctx, func() (bool, error) { return !listening(address), nil })); err != nil {
-			return fmt.Errorf("cannot stop the power service of an earlier release: %w", err)
-		}
 	}
 	if err := writeFile(path, settings, 0o600); err != nil || listening(address) {
 		return err

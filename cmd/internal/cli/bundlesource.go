@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/opencontainers/go-digest"
@@ -17,6 +18,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/bundle"
 	"clusterctl/components/bundle/transport"
+	"clusterctl/components/offsite"
 	"clusterctl/phases/engine/fetch"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
@@ -51,6 +53,7 @@ func (o *clusterOptions) bundlesOf(c *spec.Cluster, get getBundle) func(kubernet
 		if invalid != nil {
 			return nil, invalid
 		}
+		lacks = slices.DeleteFunc(lacks, func(name string) bool { return name == offsite.PruneName }) // A restore works without it.
 		if len(lacks) == 0 && (c.Spec.Bundle.Digest == "" && b.Publisher() == "" || b.Origin() == c.Spec.Bundle.Digest) {
 			return b, nil
 		}

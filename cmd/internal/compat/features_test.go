@@ -15,7 +15,6 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
-	"clusterctl/components/bundle"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/access"
@@ -152,16 +151,4 @@ func TestReleasedHelmRevisionIsUpToDate(t *testing.T) {
 			t.Errorf("planned %q, want %q", titles, want)
 		}
 	})
-}
-
-func TestCustomRetentionNeedsANewerBundle(t *testing.T) {
-	t.Chdir("testdata/releases/427cb431")
-	s, err := spec.Load("cluster.yaml")
-	must(t, err)
-	b, err := bundle.Open("bundles", s.Spec.Kubernetes.Version, "linux", "amd64")
-	must(t, err)
-	s.Spec.Etcd.BackupRetention.Daily = "90d"
-	if missing, err := cluster.MissingArtifacts(s, b); err != nil || !slices.Equal(missing, []string{"clusterctl-prune"}) {
-		t.Errorf("the bundle lacks %v, error %v", missing, err)
-	}
 }

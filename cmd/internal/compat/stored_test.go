@@ -18,6 +18,7 @@ import (
 
 	"clusterctl/cmd/internal/cli"
 	"clusterctl/components/bundle"
+	"clusterctl/components/offsite"
 	"clusterctl/components/release"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
@@ -203,7 +204,10 @@ func TestReleasedBackupMetadataOpensWhole(t *testing.T) {
 
 func TestAReleasedClusterKeepsItsBundleAndDefaults(t *testing.T) {
 	// up offers to rebuild a bundle that lacks these.
-	lacks := map[string][]string{"9df3ef0": {"clusterctl-policies", "clusterctl-renewal", "metrics-server-image"}}
+	lacks := map[string][]string{
+		"9df3ef0": {"clusterctl-policies", offsite.PruneName, "clusterctl-renewal", "metrics-server-image"},
+		"4abefdb": {offsite.PruneName}, "427cb431": {offsite.PruneName},
+	}
 	eachRelease(t, func(t *testing.T, name string) {
 		s, err := spec.Load("cluster.yaml")
 		must(t, err)
@@ -223,7 +227,7 @@ func TestAReleasedClusterKeepsItsBundleAndDefaults(t *testing.T) {
 		if etcd, _ := b.Artifact("etcd"); p.Fresh || p.Cluster.Release.Version("etcd") != etcd.Version {
 			t.Errorf("fresh %v, etcd %s, want %s", p.Fresh, p.Cluster.Release.Version("etcd"), etcd.Version)
 		}
-		if len(missing) == 0 {
+		if len(missing) == 0 || slices.Equal(missing, []string{offsite.PruneName}) { // A restore offers no rebuild.
 			_, err = engine.Wants(p.Cluster, phases.Up())
 			must(t, err)
 		}

@@ -31,7 +31,7 @@ func MissingArtifacts(s *spec.Cluster, b *bundle.Bundle) ([]string, error) {
 	for _, o := range optional.Enabled(s) {
 		needed = append(needed, o.Name)
 	}
-	if offsite.NeedsPrune(s) {
+	if offsite.Prunes(s) {
 		needed = append(needed, offsite.PruneName)
 	}
 	addons, err := addon.Of(s, 1)
