@@ -7,6 +7,7 @@ SHELL       := /bin/bash
 
 KUBERNETES ?= v1.38.0
 FORMER     ?= v1.37.4
+OLDER      ?= v1.36.8
 SPEC       ?= examples/local.yaml
 CLI        := bin/clusterctl
 # The release tag, or else a version that sorts by commit time.
@@ -110,6 +111,10 @@ base-bundle: deps build ## Build the bundle that "make up" and "make test" use
 .PHONY: former-bundle
 former-bundle: deps build ## Build the bundle of the previous minor version, which upgrades and adoptions start from
 	@$(WITH_HUGE_PAGES) $(BUILD_BUNDLE) --kubernetes $(FORMER)
+
+.PHONY: older-bundle
+older-bundle: deps build
+	@$(WITH_HUGE_PAGES) $(BUILD_BUNDLE) --kubernetes $(OLDER)
 
 # Tests name these targets in //suite:make directives: an optional part of either bundle, and a Debian package.
 with-%: deps build

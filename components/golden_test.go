@@ -23,7 +23,7 @@ import (
 // TestGoldenFilesOfEachKubernetesMinor holds everything that a host gets, but secrets: an edit
 // that changes what running clusters have shows here.
 func TestGoldenFilesOfEachKubernetesMinor(t *testing.T) {
-	for _, version := range []string{"v1.37.4", "v1.36.8"} {
+	for _, version := range []string{"v1.38.0", "v1.37.4", "v1.36.8"} {
 		t.Run(version, func(t *testing.T) {
 			v := plain()
 			v.version = version

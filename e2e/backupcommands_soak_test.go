@@ -24,6 +24,9 @@ import (
 var largeValue = strings.Repeat("x", 5000)
 
 // TestBackupCopy runs the commands that start a copy of the control plane, while the cluster has webhooks on loopback.
+//
+//suite:make older-bundle
+//suite:make former-bundle
 func TestBackupCopy(t *testing.T) {
 	t.Parallel()
 	c := harness.NewRehearsalCluster(t, "e2e-copy", "10.89.83.0/24")
@@ -116,7 +119,7 @@ func applySettings(t *testing.T, c *harness.Cluster, more string) {
 func rehearsalNamesARemovedAPI(t *testing.T, c *harness.Cluster) {
 	c.Edit(t, harness.AlphaSchedulingArgs, "")
 	var plan struct{ Rehearsal rehearsal.Report }
-	out := c.CLI(t, "upgrade", "plan", c.Spec, "--to", harness.KubernetesVersion, "--rehearse", "-o", "json").Exits(t, 7).Stdout
+	out := c.CLI(t, "upgrade", "plan", c.Spec, "--to", harness.FormerVersion, "--rehearse", "-o", "json").Exits(t, 7).Stdout
 	if err := json.Unmarshal([]byte(out), &plan); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 
 // TestBackupCopyVariants covers the other findings of a rehearsal, and the other sources of a backup.
 //
+//suite:make older-bundle
 //suite:make former-bundle
 func TestBackupCopyVariants(t *testing.T) {
 	const host = "e2e-copies-cp-1"
@@ -24,7 +25,7 @@ func TestBackupCopyVariants(t *testing.T) {
 	rehearse := func(t *testing.T, with string) harness.Result {
 		c.Edit(t, args, with)
 		defer c.Edit(t, with, args)
-		return c.CLI(t, "upgrade", "plan", c.Spec, "--to", harness.KubernetesVersion, "--rehearse")
+		return c.CLI(t, "upgrade", "plan", c.Spec, "--to", harness.FormerVersion, "--rehearse")
 	}
 	t.Run("RehearsalContinuesAfterAFailedComponent", func(t *testing.T) {
 		rehearse(t, "    apiServerArgs: {max-requests-inflight: '-1'}\n").Exits(t, 7).

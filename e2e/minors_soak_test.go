@@ -18,10 +18,11 @@ func buildBundle(t *testing.T, version string, flags ...string) {
 	harness.Command{Args: append([]string{"bundle", "build", "--kubernetes", version}, flags...), Timeout: time.Hour}.Run(t).Exits(t, 0)
 }
 
-// TestNewestMinor emulates the default version with the newest one, rolls back, and then upgrades, all under load.
+// TestNewestMinor emulates the previous minor version with the default one, rolls back, and then upgrades, all under load.
+//
+//suite:make former-bundle
 func TestNewestMinor(t *testing.T) {
-	from, to := harness.KubernetesVersion, release.Pinned()[0]
-	buildBundle(t, to)
+	const from, to = harness.FormerVersion, harness.KubernetesVersion
 	c := harness.NewCluster(t, "e2e-newest", `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: e2e-newest}
@@ -41,21 +42,20 @@ spec:
 	}
 	c.Edit(t, from, to+", apiServerArgs: {feature-gates: NodeSwap=true}, kubeletConfig: {featureGates: {InPlacePodVerticalScaling: true}}")
 	c.Edit(t, "emulate: true", "emulate: false")
-	c.CLI(t, "upgrade", c.Spec, "--yes", "--allow-prerelease").Exits(t, 3).Says(t, "unrecognized feature gate: NodeSwap", "unrecognized feature gate: InPlacePodVerticalScaling")
+	c.CLI(t, "upgrade", c.Spec, "--yes").Exits(t, 3).Says(t, "unrecognized feature gate: NodeSwap", "unrecognized feature gate: InPlacePodVerticalScaling")
 	c.Edit(t, ", apiServerArgs: {feature-gates: NodeSwap=true}, kubeletConfig: {featureGates: {InPlacePodVerticalScaling: true}}", "")
 	c.Edit(t, "emulate: false", "emulate: true")
-	c.CLI(t, "upgrade", c.Spec, "--yes").Exits(t, 3).Says(t, "is a pre-release")
 
 	client := harness.StartClient(t, c.BalancedClient(t, "e2e-newest-default-1"), 50*time.Millisecond, time.Second)
-	c.CLI(t, "upgrade", c.Spec, "--yes", "--allow-prerelease").Exits(t, 0).Says(t, "you can still roll back")
+	c.CLI(t, "upgrade", c.Spec, "--yes").Exits(t, 0).Says(t, "you can still roll back")
 	serves(to)
 	c.Edit(t, to, from)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	serves(from)
 	c.Edit(t, from, to)
-	c.CLI(t, "upgrade", c.Spec, "--yes", "--allow-prerelease").Exits(t, 0)
+	c.CLI(t, "upgrade", c.Spec, "--yes").Exits(t, 0)
 	c.Edit(t, "emulate: true", "emulate: false")
-	c.CLI(t, "upgrade", c.Spec, "--yes", "--allow-prerelease").Exits(t, 0)
+	c.CLI(t, "upgrade", c.Spec, "--yes").Exits(t, 0)
 	harness.VerifyNoFailedRequests(t, client)
 	if got := versions(t, c); strings.Contains(got, "emulated") {
 		t.Errorf("after the end of the emulation, the hosts run:\n%s", got)
@@ -67,7 +67,7 @@ spec:
 }
 
 func TestNewestMinorConformanceSample(t *testing.T) {
-	version := release.Pinned()[0]
+	const version = harness.KubernetesVersion
 	buildBundle(t, version, "--with", "conformance")
 	c := harness.NewCluster(t, "e2e-sample", `apiVersion: clusterctl/v1alpha1
 kind: Cluster
@@ -78,7 +78,7 @@ spec:
   controlPlane: {replicas: 1}
   workers: [{name: default, replicas: 2}]
 `)
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "is a pre-release")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	t.Log(c.Conformance(t, "--quick", "--results", filepath.Join(t.TempDir(), "results")).Exits(t, 0).Says(t, "tests passed, 0 failed").Stdout)
 }
 

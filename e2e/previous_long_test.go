@@ -2,10 +2,17 @@
 
 package e2e
 
-import "testing"
+import (
+	"testing"
+
+	"clusterctl/e2e/harness"
+)
 
 // TestUpdatingTheCLIRestartsNothing applies the spec of a cluster that the latest release created from today's bundle.
+// That release is compiled with today's libraries, which are in Go's cache. The pool tests it with its own libraries and bundle.
 func TestUpdatingTheCLIRestartsNothing(t *testing.T) {
 	t.Parallel()
-	updateKeepsRunning(t, previousBinary(t, "acf68c86"), "etcd containerd kubelet 'kube-*.service'")
+	dir := previousSource(t, latestRelease)
+	runIn(t, "..", "cp", "go.mod", "go.sum", dir)
+	updateKeepsRunning(t, buildCLI(t, dir, "-mod=mod"), harness.FormerVersion, "etcd containerd kubelet 'kube-*.service'")
 }

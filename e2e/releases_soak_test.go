@@ -27,13 +27,14 @@ func TestHAClusterOfFormat8GetsTodaysDefaults(t *testing.T) { updatesHACluster(t
 func TestBackupOfFormat1IsRestored(t *testing.T) { restoresBackup(t, "4abefdb") }
 func TestBackupOfFormat8IsRestored(t *testing.T) { restoresBackup(t, "acf68c86") }
 
-// TestCloudStackOfFormat8Opens plans, updates and deletes the machines that the latest release created.
+// TestCloudStackOfFormat8Opens plans, updates and deletes the machines that release acf68c86 created.
 //
 //suite:make pulumi
 func TestCloudStackOfFormat8Opens(t *testing.T) {
+	buildReleasedBundle(t)
 	previous := previousBinary(t, "acf68c86")
 	d := harness.NewDatacenter(t, harness.VSphere(), "e2e-vsphere")
-	d.Run(t, vsphereSpec(t), []harness.Scenario{
+	d.Run(t, harness.Replace(t, vsphereSpec(t), harness.KubernetesVersion, releasedVersion), []harness.Scenario{
 		{Name: "KeepsTheMachines", Run: func(t *testing.T, c *harness.Cluster) {
 			runPrevious(t, previous, c, "up", c.Spec, "--yes")
 			bootID := func() string {
@@ -91,12 +92,13 @@ func runPrevious(t *testing.T, previous string, c *harness.Cluster, args ...stri
 // hosts the files of a new cluster, except for the lines that match a kept pattern.
 func updatesHACluster(t *testing.T, commit string, kept ...string) {
 	const plane, worker = "e2e-update-cp-1", "e2e-update-default-1"
+	buildReleasedBundle(t)
 	previous := previousBinary(t, commit)
 	c := harness.NewCluster(t, "e2e-update", `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: e2e-update}
 spec:
-  kubernetes: {version: `+harness.KubernetesVersion+`}
+  kubernetes: {version: `+releasedVersion+`}
   provider: {local: {}}
   controlPlane: {replicas: 3}
   workers: [{name: default, replicas: 1}]
@@ -133,13 +135,17 @@ spec:
 
 // restoresBackup brings back a cluster that has lost its control plane and its state, from the backup of an earlier release.
 func restoresBackup(t *testing.T, commit string) {
+	buildReleasedBundle(t)
 	previous, r := previousBinary(t, commit), harness.NewRack(t, "e2e-rack")
 	reader, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
 	}
-	state := "  state: {ageRecipients: [" + reader.Recipient().String() + "]}\n"
-	c := harness.NewCluster(t, "e2e-earlier", r.Spec("e2e-earlier", r.Machines(t, "first"))+state, "CLUSTERCTL_AGE_IDENTITY="+reader.String())
+	specOn := func(machines string) string {
+		text := harness.Replace(t, r.Spec("e2e-earlier", r.Machines(t, machines)), harness.KubernetesVersion, releasedVersion)
+		return text + "  state: {ageRecipients: [" + reader.Recipient().String() + "]}\n"
+	}
+	c := harness.NewCluster(t, "e2e-earlier", specOn("first"), "CLUSTERCTL_AGE_IDENTITY="+reader.String())
 	runPrevious(t, previous, c, "up", c.Spec, "--yes")
 	runPrevious(t, previous, c, "kubectl", c.Spec, "--", "create", "secret", "generic", "kept", "--from-literal=key=value")
 	runPrevious(t, previous, c, "etcd", "backup", c.Spec)
@@ -149,7 +155,7 @@ func restoresBackup(t *testing.T, commit string) {
 	if err := errors.Join(os.CopyFS(backups, os.DirFS(filepath.Join(c.StateDir(), "backups"))), os.RemoveAll(c.StateDir())); err != nil {
 		t.Fatal(err)
 	}
-	c.Write(t, r.Spec("e2e-earlier", r.Machines(t, "second"))+state)
+	c.Write(t, specOn("second"))
 	c.CLI(t, "etcd", "restore", c.Spec, "--from", harness.Glob(t, filepath.Join(backups, "*.db"))[0], "--yes").Exits(t, 0)
 	if got := c.Kubectl(t, "get", "secret/kept", "--output=go-template={{.data.key | base64decode}}"); got != "value" {
 		t.Errorf("the Secret has the value %q", got)

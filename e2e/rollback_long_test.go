@@ -50,7 +50,7 @@ func emulates(t *testing.T, c *harness.Cluster, old string) {
 	}
 	c.AwaitNoProblems(t, "The control plane emulates "+harness.FormerVersion)
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
-	if got := c.Kubectl(t, "get", "--raw", "/version"); !strings.Contains(got, `"emulationMinor": "36"`) {
+	if got := c.Kubectl(t, "get", "--raw", "/version"); !strings.Contains(got, `"emulationMinor": "37"`) {
 		t.Errorf("the API server says %s", got)
 	}
 }

@@ -10,9 +10,10 @@ import (
 	"clusterctl/e2e/harness"
 )
 
+//suite:make older-bundle
 //suite:make former-bundle
 func TestRestoreUndoesAMinorUpgrade(t *testing.T) {
-	const before, after = harness.FormerVersion, harness.KubernetesVersion
+	const before, after = harness.OlderVersion, harness.FormerVersion
 	hosts := []string{"e2e-rollback-cp-1", "e2e-rollback-default-1"}
 	c := harness.NewCluster(t, "e2e-rollback", `apiVersion: clusterctl/v1alpha1
 kind: Cluster

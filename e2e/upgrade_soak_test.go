@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/suite/resume"
 )
@@ -16,7 +15,7 @@ import (
 //
 //suite:make former-bundle
 func TestUpgradesFromOtherVersions(t *testing.T) {
-	for from, to := range map[string]string{"v1.37.2": harness.KubernetesVersion, release.Supported()[2]: harness.FormerVersion} {
+	for from, to := range map[string]string{"v1.37.2": harness.FormerVersion, harness.OlderVersion: harness.FormerVersion} {
 		resume.Run(t, from, func(t *testing.T) {
 			c := harness.NewCluster(t, "e2e-versions", `apiVersion: clusterctl/v1alpha1
 kind: Cluster

@@ -3,7 +3,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,33 +10,25 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
-
-	"clusterctl/components/bundle"
-	"clusterctl/components/release"
 )
 
 // TestBackupScriptsRunWithEveryEtcd runs the hosts' backup and restore test with the real binaries, but without a cluster.
 func TestBackupScriptsRunWithEveryEtcd(t *testing.T) {
-	cache, err := os.UserCacheDir()
-	must(t, err)
-	bundles := filepath.Join(cmp.Or(os.Getenv("CLUSTERCTL_CACHE"), filepath.Join(cache, "clusterctl")), "bundles")
-	tested := map[string]bool{}
-	for _, kubernetes := range release.Supported()[:2] { // "make long" builds these bundles.
-		b, err := bundle.Open(bundles, kubernetes, "linux", runtime.GOARCH)
-		must(t, err)
-		binary, _ := b.Artifact("etcd")
-		tested[binary.Version] = true
-		t.Run(binary.Version, func(t *testing.T) { runBackupScripts(t, b.Path(binary)) })
+	recipes, err := filepath.Glob("build/*")
+	if must(t, err); len(recipes) == 0 {
+		t.Fatal("no recipe of etcd was found")
 	}
-	for _, kubernetes := range release.Pinned() {
-		r, err := release.For(kubernetes)
-		if must(t, err); !tested[r.Version("etcd")] {
-			t.Errorf("no bundle of this test has etcd %s, which Kubernetes %s uses", r.Version("etcd"), kubernetes)
-		}
+	for _, recipe := range recipes {
+		t.Run(filepath.Base(recipe), func(t *testing.T) {
+			binary := filepath.Join(t.TempDir(), "etcd")
+			if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", recipe, "-buildvcs=false", "-ldflags", "-s -w", "-o", binary).CombinedOutput(); err != nil {
+				t.Fatalf("%v\n%s", err, out)
+			}
+			runBackupScripts(t, binary)
+		})
 	}
 }
 

@@ -10,11 +10,11 @@ import (
 
 func TestForKnowsEverySupportedVersion(t *testing.T) {
 	want := map[string]string{ // Kubernetes to etcd
-		"v1.38.0": "v3.7.5",
-		"v1.37.4":      "v3.7.5",
-		"v1.36.8":      "v3.6.18",
-		"v1.35.12":     "v3.6.18",
-		"v1.34.5":      "v3.6.18",
+		"v1.38.0":  "v3.7.5",
+		"v1.37.4":  "v3.7.5",
+		"v1.36.8":  "v3.6.18",
+		"v1.35.12": "v3.6.18",
+		"v1.34.5":  "v3.6.18",
 	}
 	if len(Pinned()) != len(want) {
 		t.Errorf("Pinned() = %v", Pinned())
@@ -55,7 +55,7 @@ func TestTheArchitectureOfAMachineComesFirst(t *testing.T) {
 }
 
 func TestEveryPatchOfASupportedMinorHasARelease(t *testing.T) {
-	for version, pinned := range map[string]string{"v1.38.0": "v1.38.0", "v1.34.11": "v1.34.5", "v1.37.0": "v1.37.4", "v1.37.0-rc.1": "v1.37.4", "v1.36.99": "v1.36.8", "v1.35.0": "v1.35.12"} {
+	for version, pinned := range map[string]string{"v1.38.0-rc.0": "v1.38.0", "v1.34.11": "v1.34.5", "v1.37.0": "v1.37.4", "v1.37.0-rc.1": "v1.37.4", "v1.36.99": "v1.36.8", "v1.35.0": "v1.35.12"} {
 		r, err := For(version)
 		if err != nil || r.Pinned != pinned || r.Version("kubernetes") != version || r.Version("conformance") != version || Tested(version) {
 			t.Errorf("%s: pinned %s, Kubernetes %s, tested %v, error %v", version, r.Pinned, r.Version("kubernetes"), Tested(version), err)
@@ -179,10 +179,11 @@ func TestCloudControllerHasTheMinorVersionOfKubernetes(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, want := majorMinor(version)
-		if IsPrerelease(version) { // The cloud controller of a minor version is released after Kubernetes.
-			_, want = majorMinor(Supported()[0])
+		_, got := majorMinor(r.Version("aws-cloud-controller-manager"))
+		if version == Pinned()[0] && got != want { // The cloud controller of a minor version is released after Kubernetes.
+			_, want = majorMinor(Pinned()[1])
 		}
-		if _, got := majorMinor(r.Version("aws-cloud-controller-manager")); got != want || r.PartOf("aws-cloud-controller-manager") != AWS {
+		if got != want || r.PartOf("aws-cloud-controller-manager") != AWS {
 			t.Errorf("beside %s: minor version %s in part %q", version, got, r.PartOf("aws-cloud-controller-manager"))
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // AlphaSchedulingArgs is the line of NewRehearsalCluster's spec that enables an API which Kubernetes 1.37 removes.
 const AlphaSchedulingArgs = "    apiServerArgs: {feature-gates: GenericWorkload=true, runtime-config: scheduling.k8s.io/v1alpha2=true}\n"
 
-// NewRehearsalCluster creates one host of the previous version with the objects of rehearsal.yaml. The test fails if a
+// NewRehearsalCluster creates one host of OlderVersion with the objects of rehearsal.yaml. The test fails if a
 // command leaves a temporary file behind.
 func NewRehearsalCluster(t *testing.T, name, subnet string) *Cluster {
 	t.Helper()
@@ -21,7 +21,7 @@ spec:
   controlPlane: {replicas: 1}
   kubernetes:
     version: %s
-`, name, subnet, FormerVersion)+AlphaSchedulingArgs)
+`, name, subnet, OlderVersion)+AlphaSchedulingArgs)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.Kubectl(t, "apply", "-f", Manifest(t, "rehearsal.yaml"))
 	temporary := t.TempDir()

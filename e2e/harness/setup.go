@@ -21,6 +21,9 @@ const KubernetesVersion = "v1.38.0"
 // FormerVersion is the minor version before the one that the examples name.
 const FormerVersion = "v1.37.4"
 
+// OlderVersion is the minor version before FormerVersion. The upgrade from it also changes etcd's minor version.
+const OlderVersion = "v1.36.8"
+
 // Locations is what all tests share.
 type Locations struct {
 	Program  string // the program under test

@@ -91,7 +91,7 @@ func TestBundleVerifyOfAMissingBundleSaysHowToBuildIt(t *testing.T) {
 
 func TestBundleVerifyReportsFindingsAndFails(t *testing.T) {
 	dir := t.TempDir()
-	writeManifest(t, dir, "v1.37.4-linux-amd64", `{"schema":"clusterctl/bundle/v1","kubernetes":"v1.37.4","os":"linux","arch":"amd64","artifacts":[]}`)
+	writeManifest(t, dir, "v1.38.0-linux-amd64", `{"schema":"clusterctl/bundle/v1","kubernetes":"v1.38.0","os":"linux","arch":"amd64","artifacts":[]}`)
 	out, _, err := runBundle(t, "verify", "--bundle-dir", dir, "--arch", "amd64")
 	if err == nil || !strings.Contains(out, "kubernetes: the bundle lacks this required artifact") {
 		t.Errorf("verify: %q, %v", out, err)
@@ -101,7 +101,7 @@ func TestBundleVerifyReportsFindingsAndFails(t *testing.T) {
 // TestABundleThatIsNotWholeIsNotSigned: whoever got it would refuse it.
 func TestABundleThatIsNotWholeIsNotSigned(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := sim.WriteBundle(dir, "v1.37.4", "amd64"); err != nil { // its programs are nowhere
+	if _, err := sim.WriteBundle(dir, "v1.38.0", "amd64"); err != nil { // its programs are nowhere
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "bundle.tar")

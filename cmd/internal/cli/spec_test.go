@@ -96,12 +96,12 @@ func TestSpecInitRefusesWhatASpecCannotHave(t *testing.T) {
 
 func TestSpecValidateShowsAllProblemsOfAllFiles(t *testing.T) {
 	good := writeSpec(t, "good.yaml", "", "")
-	first := writeSpec(t, "first.yaml", "version: v1.37.4", "version: 1.30")
+	first := writeSpec(t, "first.yaml", "version: v1.38.0", "version: 1.30")
 	second := writeSpec(t, "second.yaml", "local: {}", "loca: {}")
 	missing := filepath.Join(t.TempDir(), "missing.yaml")
 
 	code, out, message := runSpec(t, "validate", first, good, second, missing)
-	if want := good + ": valid, cluster dev, Kubernetes v1.37.4\n"; code != 3 || out != want {
+	if want := good + ": valid, cluster dev, Kubernetes v1.38.0\n"; code != 3 || out != want {
 		t.Errorf("code %d, stdout %q, want 3 and %q", code, out, want)
 	}
 	want := first + ":16: spec.kubernetes.version: must be x.y.z, got 1.30\n" +
@@ -114,7 +114,7 @@ func TestSpecValidateShowsAllProblemsOfAllFiles(t *testing.T) {
 	if code, _, message := runSpec(t, "validate", good); code != 0 || message != "" {
 		t.Errorf("valid file: code %d, error %s", code, message)
 	}
-	unknown := writeSpec(t, "unknown.yaml", "version: v1.37.4", "version: v1.99.0")
+	unknown := writeSpec(t, "unknown.yaml", "version: v1.38.0", "version: v1.99.0")
 	want = unknown + `: spec.kubernetes.version: unsupported Kubernetes version "v1.99.0": use v1.38.0, v1.37.4, v1.36.8, v1.35.12, v1.34.5 or another patch release of these minor versions`
 	if code, out, message := runSpec(t, "validate", unknown); code != 3 || out != "" || message != want {
 		t.Errorf("version without a release: code %d, stdout %q, error %s", code, out, message)
@@ -123,7 +123,7 @@ func TestSpecValidateShowsAllProblemsOfAllFiles(t *testing.T) {
 
 func TestSpecValidateAsJSON(t *testing.T) {
 	good := writeSpec(t, "good.yaml", "", "")
-	bad := writeSpec(t, "bad.yaml", "version: v1.37.4", "version: 1.30")
+	bad := writeSpec(t, "bad.yaml", "version: v1.38.0", "version: 1.30")
 	code, out, _ := runSpec(t, "validate", "-o", "json", good, bad)
 	if code != 3 {
 		t.Errorf("code %d, want 3", code)
@@ -133,7 +133,7 @@ func TestSpecValidateAsJSON(t *testing.T) {
 		t.Fatalf("%v in %s", err, out)
 	}
 	want := SpecCheck{Schema: "v1", Files: []SpecFileCheck{
-		{Path: good, Valid: true, Cluster: "dev", Version: "v1.37.4", Problems: []spec.Problem{}},
+		{Path: good, Valid: true, Cluster: "dev", Version: "v1.38.0", Problems: []spec.Problem{}},
 		{Path: bad, Problems: []spec.Problem{{Line: 16, Column: 5, Field: "spec.kubernetes.version", Message: "must be x.y.z, got 1.30"}}},
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {

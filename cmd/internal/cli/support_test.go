@@ -91,7 +91,7 @@ func TestSupportBundleHasNoSecretAndSurvivesMissingHosts(t *testing.T) {
 	}
 	files := readSupportBundle(t, path)
 	for name, want := range map[string]string{
-		"version.txt": "Kubernetes v1.37.4", "spec.yaml": "dsn: REDACTED", "history.json": `"id": "r1"`, "last-run.txt": "saw REDACTED", "status.txt": "cp-1",
+		"version.txt": "Kubernetes v1.38.0", "spec.yaml": "dsn: REDACTED", "history.json": `"id": "r1"`, "last-run.txt": "saw REDACTED", "status.txt": "cp-1",
 		"hosts/web-1/facts.txt": "saw REDACTED", "hosts/web-1/kubelet.log": "saw REDACTED", "hosts/web-1/kernel.log": "saw REDACTED", "missing.txt": "doctor.txt: ",
 	} {
 		if !strings.Contains(files[name], want) {

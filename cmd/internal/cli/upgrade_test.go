@@ -36,7 +36,7 @@ func TestUpgradeFlagsThatMakeNoSense(t *testing.T) {
 }
 
 func TestUpgradeFlagsTakeTheSpecsPlace(t *testing.T) {
-	path := writeSpec(t, "cluster.yaml", "version: v1.37.4", "version: v1.36.8")
+	path := writeSpec(t, "cluster.yaml", "version: v1.38.0", "version: v1.36.8")
 	o := &clusterOptions{ctx: t.Context()}
 	f := &upgradeFlags{to: "1.37.4", unavailable: "25%", stuck: "skip", pools: []string{"default"}}
 	s, err := o.openUpgrade(path, f, f.to)
