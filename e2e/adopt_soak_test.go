@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/kubeadm"
+	"clusterctl/e2e/suite/resume"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 )
@@ -105,7 +106,11 @@ func TestAdoptAfterKills(t *testing.T) {
 			t.FailNow()
 		}
 	}
-	for _, phase := range phases.Adopt() {
+	sampled := resume.Sample(t, 8)
+	for i, phase := range phases.Adopt() {
+		if !sampled(i) {
+			continue
+		}
 		step("roll back from "+phase.Name, func(t *testing.T) {
 			a.KillIn(t, phase.Name, pause)
 			a.Adopt(t, "--rollback")

@@ -21,6 +21,8 @@ var scenarios = []struct {
 
 func TestFaultsAtSampledOperations(t *testing.T) {
 	for _, s := range scenarios {
-		t.Run(s.name, func(t *testing.T) { s.build(t).injectFaults(t, s.stride) })
+		t.Run(s.name, func(t *testing.T) {
+			s.build(t).injectFaults(t, s.stride, func(operation int) bool { return operation%s.stride == 0 })
+		})
 	}
 }

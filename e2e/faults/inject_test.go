@@ -68,8 +68,8 @@ func (s scenario) reference(t *testing.T) reference {
 	return r
 }
 
-// injectFaults tests each fault at every nth operation. The faults start at different operations.
-func (s scenario) injectFaults(t *testing.T, n int) {
+// injectFaults tests each fault at the selected operations of a sample with the period n. The faults start at different operations.
+func (s scenario) injectFaults(t *testing.T, n int, selected func(operation int) bool) {
 	r := s.reference(t)
 	if t.Failed() {
 		return
@@ -77,7 +77,10 @@ func (s scenario) injectFaults(t *testing.T, n int) {
 	t.Logf("%d operations", len(r.operations))
 	faults := []sandbox.Fault{sandbox.Fail, sandbox.Cut, sandbox.Reboot}
 	for i, fault := range faults {
-		for at := i * n / len(faults); at < len(r.operations); at += n {
+		for at := range r.operations {
+			if !selected(at + n - i*n/len(faults)) {
+				continue
+			}
 			t.Run(fmt.Sprintf("%s%03d", fault, at), func(t *testing.T) {
 				t.Parallel()
 				s.inject(t, r, fault, at)

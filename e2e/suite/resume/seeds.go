@@ -21,6 +21,15 @@ func EachSeed(t *testing.T, test func(t *testing.T, seed uint64)) {
 	}
 }
 
+// Sample reports for each index of a list whether the selected seeds include it. Each seed includes every nth item, so n
+// consecutive seeds include all.
+func Sample(t *testing.T, n int) func(index int) bool {
+	t.Helper()
+	first, last := Seeds(t)
+	period := uint64(n)
+	return func(index int) bool { return (uint64(index)+period-first%period)%period <= last-first }
+}
+
 // Seeds returns the range of the selected seeds.
 func Seeds(t *testing.T) (first, last uint64) {
 	t.Helper()
