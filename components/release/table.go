@@ -166,7 +166,7 @@ func pause() Component {
 func metricsServer() Component {
 	const version = "v0.9.2"
 	return Component{Name: "metrics-server", Module: "sigs.k8s.io/metrics-server", Version: version, Dir: "components/metricsserver/build/0.9", Artifacts: []Artifact{
-		{Name: "metrics-server-image", Kind: Image, Package: "sigs.k8s.io/metrics-server/cmd/metrics-server",
+		{Name: "metrics-server-image", Kind: Image, Package: ".",
 			Stamps: []Stamp{{"k8s.io/client-go/pkg/version.gitVersion", version}},
 			Checks: []Check{{Args: []string{"metrics-server", "--version"}, Pattern: `^(\S+)\n?$`, Want: version}},
 			Image:  ImageSpec{Reference: MetricsServerImage, Entrypoint: "/metrics-server", User: "65535:65535"}},

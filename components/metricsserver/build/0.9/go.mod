@@ -3,6 +3,11 @@ module clusterctl/components/metricsserver/build/0.9
 go 1.27.0
 
 require (
+	k8s.io/component-base v0.38.0
+	sigs.k8s.io/metrics-server v0.9.2
+)
+
+require (
 	cel.dev/cel-go v0.33.4 // indirect
 	cel.dev/expr v0.25.3 // indirect
 	github.com/Azure/go-ansiterm v0.0.0-20250102033503-faa5f7b0171c // indirect
@@ -87,7 +92,6 @@ require (
 	k8s.io/apimachinery v0.38.0 // indirect
 	k8s.io/apiserver v0.38.0 // indirect
 	k8s.io/client-go v0.38.0 // indirect
-	k8s.io/component-base v0.38.0 // indirect
 	k8s.io/klog/v2 v2.140.0 // indirect
 	k8s.io/kms v0.38.0 // indirect
 	k8s.io/kube-openapi v0.0.0-20261014044854-ca3452a79603 // indirect
@@ -96,12 +100,9 @@ require (
 	k8s.io/utils v0.0.0-20260626114624-be93311217bd // indirect
 	sigs.k8s.io/apiserver-network-proxy/konnectivity-client v0.37.1 // indirect
 	sigs.k8s.io/json v0.0.0-20260909141634-11ed52e25bc5 // indirect
-	sigs.k8s.io/metrics-server v0.9.2 // indirect
 	sigs.k8s.io/randfill v1.0.0 // indirect
 	sigs.k8s.io/structured-merge-diff/v7 v7.0.1 // indirect
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
-
-tool sigs.k8s.io/metrics-server/cmd/metrics-server
 
 godebug default=go1.26
