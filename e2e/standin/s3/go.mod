@@ -2,7 +2,7 @@ module clusterctl/e2e/standin/s3
 
 go 1.26
 
-require github.com/johannesboyne/gofakes3 v1.2.0
+require github.com/johannesboyne/gofakes3 v1.4.0
 
 require (
 	github.com/ryszard/goskiplist v0.0.0-20150312221310-2dfbae5fcf46 // indirect
