@@ -311,6 +311,10 @@ versions: ## Update the components and the CNI presets' charts to their newest p
 	go run ./components/release/versions $(ONLY)
 	go test ./components -update
 
+.PHONY: outdated
+outdated: toolchain ## List the pins that are behind; ONLY='components charts plugins libraries' selects kinds
+	@go run ./components/release/versions -outdated $(ONLY)
+
 .PHONY: schema
 schema: ## Regenerate the JSON Schema of the spec
 	go generate ./provision/spec

@@ -41,12 +41,12 @@ jobs:
       - uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff # v5.6.0
         with:
           cache: false
-          go-version-file: go.mod # This Go only downloads the toolchain that the Makefile selects.
+          go-version-file: go.mod # This Go only downloads the toolchain that go-toolchain names.
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           name: key
           path: bin
-      - run: make deps dist VERSION="$GITHUB_REF_NAME" BUNDLE_KEY=bin/release.pub
+      - run: GOTOOLCHAIN=$(cat components/release/go-toolchain) make deps dist VERSION="$GITHUB_REF_NAME" BUNDLE_KEY=bin/release.pub
         env:
           BUNDLE_REPOSITORY: ${{ needs.publisher.outputs.repository }}
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
@@ -68,6 +68,7 @@ jobs:
         with:
           cache: false
           go-version-file: go.mod
+      - run: make outdated
       - run: make test extended
       - run: make real-clouds
       - run: make soak

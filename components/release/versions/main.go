@@ -2,10 +2,12 @@
 // named: in the table of releases, nested modules, tests, examples and pages; then what several programs are made of, to
 // the newest version that one of them asks for. It prints a line for each; "make versions" runs it in the root of the sources.
 // It also raises the charts of the CNI presets. Arguments name the components and presets to raise; the default is all.
+// With -outdated, it only lists the pins that are behind, and the arguments name their kinds.
 package main
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,7 +26,23 @@ type module struct{ Path, Version, Time string }
 type raise struct{ from, to module }
 
 func main() {
-	wanted := func(name string) bool { return len(os.Args) == 1 || slices.Contains(os.Args[1:], name) }
+	outdated := flag.Bool("outdated", false, "list the pins that are behind, and change nothing")
+	flag.Parse()
+	var err error
+	if *outdated {
+		err = listOutdated(os.Stdout, flag.Args())
+	} else {
+		err = update(flag.Args())
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
+	}
+}
+
+// update raises the selected components and presets, or all.
+func update(selected []string) error {
+	wanted := func(name string) bool { return len(selected) == 0 || slices.Contains(selected, name) }
 	raises, err := newer(wanted)
 	var charts []raise
 	if err == nil {
@@ -39,10 +57,7 @@ func main() {
 	if err == nil {
 		err = follow()
 	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "error:", err)
-		os.Exit(1)
-	}
+	return err
 }
 
 // newer asks for the newest patch release of everything that is built from a module of others.
@@ -93,10 +108,15 @@ func newest(from module) (module, error) {
 
 // newestPatch returns the newest release among the known ones that has the minor version of the current one.
 func newestPatch(current string, known []string) string {
+	return newestRelease(current, known, func(v *version.Version) bool { return release.Minor(v) == minor(current) })
+}
+
+// newestRelease returns the newest among the current version and the known releases that are eligible.
+func newestRelease(current string, known []string, eligible func(*version.Version) bool) string {
 	best := version.Must(version.NewSemver(current))
 	for _, text := range known {
 		v, err := version.NewSemver(text)
-		if err == nil && v.Prerelease() == "" && release.Minor(v) == release.Minor(best) && v.GreaterThan(best) {
+		if err == nil && v.Prerelease() == "" && eligible(v) && v.GreaterThan(best) {
 			best = v
 		}
 	}
@@ -106,13 +126,14 @@ func newestPatch(current string, known []string) string {
 // ask runs the go command and reads the JSON that it prints.
 func ask(into any, args ...string) error {
 	cmd := exec.Command("go", args...)
-	cmd.Stderr = os.Stderr
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err == nil {
 		err = json.Unmarshal(out, into)
 	}
 	if err != nil {
-		return fmt.Errorf("go %s: %w", strings.Join(args, " "), err)
+		return fmt.Errorf("go %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(stderr.String()))
 	}
 	return nil
 }

@@ -55,9 +55,11 @@ func share() error {
 
 const cloudController = "components/cloudcontroller/build/"
 
-// autoscaler is not shared. Karpenter requires newer libraries than Kubernetes, whose binaries must not change for an
-// optional part.
-const autoscaler = "components/autoscaler/build/"
+// keepsOwnLibraries reports whether a component is an optional part that requires newer libraries than Kubernetes, whose
+// binaries must not change for it. A cloud controller follows its Kubernetes version instead.
+func keepsOwnLibraries(c release.Component) bool {
+	return slices.Contains([]string{release.AWS, release.Autoscaler, release.Ingress}, c.Part)
+}
 
 // apiLibrary tells which minor version of Kubernetes a module is made for.
 const apiLibrary = "k8s.io/apimachinery"
@@ -160,7 +162,7 @@ func sharingModules(root string, r release.Release) (map[string]map[string]strin
 		if err != nil {
 			return nil, err
 		}
-		if shares(libraries, cli[apiLibrary]) && !strings.HasPrefix(c.Dir, cloudController) && !strings.HasPrefix(c.Dir, autoscaler) {
+		if shares(libraries, cli[apiLibrary]) && !keepsOwnLibraries(c) {
 			modules[c.Dir] = libraries
 		}
 	}
