@@ -10,7 +10,7 @@ import (
 
 func TestNewClusterThatCannotWorkIsRefused(t *testing.T) {
 	const (
-		example, version = "[198.51.100.0/24]", "version: v1.37.4"
+		example, version = "[198.51.100.0/24]", "version: v1.38.0"
 		unreachable      = ".access.sshFrom has only example ranges, so clusterctl could not reach the hosts; set it to the public address range that you connect from"
 	)
 	for _, provider := range []string{"aws", "gcp"} {

@@ -172,7 +172,7 @@ func TestSchemaAcceptsWhatLoadAccepts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	texts["unquoted arguments"] = []byte(edit(t, "version: v1.37.4", "version: v1.37.4\n    kubeletArgs: {v: 4, serialize-image-pulls: false}"))
+	texts["unquoted arguments"] = []byte(edit(t, "version: v1.38.0", "version: v1.38.0\n    kubeletArgs: {v: 4, serialize-image-pulls: false}"))
 	texts["unquoted modes"] = []byte(local("  host: {files: [{path: /etc/a, content: a, mode: 0644}, {path: /etc/b, content: b, mode: 644}]}\n"))
 	for name, text := range texts {
 		if _, err := spec.Parse(name, text); err != nil {
@@ -189,7 +189,7 @@ func TestSchemaRefuses(t *testing.T) {
 	for _, tt := range []struct{ name, old, new, want string }{
 		{"unknown field", "controlPlane:", "network: {serviceCIRD: 10.90.0.0/16}\n  controlPlane:", "serviceCIRD"},
 		{"missing field", "  name: dev\n", "  {}\n", "name"},
-		{"short version", "version: v1.37.4", "version: \"1.30\"", "/spec/kubernetes/version"},
+		{"short version", "version: v1.38.0", "version: \"1.30\"", "/spec/kubernetes/version"},
 		{"enumeration", "controlPlane:", "network: {cni: weave}\n  controlPlane:", "/spec/network/cni"},
 		{"no provider", "local: {}", "{}", "/spec/provider"},
 		{"two providers", "local: {}", "{local: {}, ssh: {}}", "/spec/provider"},

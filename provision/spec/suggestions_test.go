@@ -9,7 +9,7 @@ import (
 
 // TestSuggestionsHelp changes a good spec so that something is suggested, does what is suggested, and has no problem.
 func TestSuggestionsHelp(t *testing.T) {
-	const version, cluster = "    version: v1.37.4\n", "      cluster: cluster-1\n"
+	const version, cluster = "    version: v1.38.0\n", "      cluster: cluster-1\n"
 	for _, c := range []struct{ provider, good, bad, suggestion, followed string }{
 		{"gcp", "zones: [europe-west3-a,", "zones: [europe-west4-a,", "use a zone such as europe-west3-a", "zones: [europe-west3-a,"},
 		{"gcp", "      access:\n", "      network: {hostCIDR: 10.0.0.0/24}\n      access:\n", "set network.name, or remove this field",
