@@ -1,6 +1,7 @@
 package cloud
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -28,6 +29,7 @@ type fakeAccount struct {
 	disabled []string       // Google APIs
 	arm      bool           // the image's architecture
 	imageGiB int
+	state    string // of the image's deprecation
 	freePlan bool
 	console  string
 }
@@ -133,7 +135,8 @@ func (a *fakeAccount) gcp(t *testing.T) http.HandlerFunc {
 		case strings.Contains(rest, "/machineTypes/"):
 			out = map[string]any{"guestCpus": 2, "isSharedCpu": strings.HasSuffix(rest, "-micro"), "architecture": "X86_64"}
 		case strings.Contains(rest, "/images/"):
-			out = map[string]any{"architecture": map[bool]string{false: "ARCHITECTURE_UNSPECIFIED", true: "ARM64"}[a.arm], "diskSizeGb": fmt.Sprint(a.imageGiB)}
+			out = map[string]any{"architecture": map[bool]string{false: "ARCHITECTURE_UNSPECIFIED", true: "ARM64"}[a.arm], "diskSizeGb": fmt.Sprint(a.imageGiB),
+				"deprecated": map[string]string{"state": a.state}}
 		case strings.HasSuffix(rest, "/serialPort"):
 			out = map[string]any{"contents": a.console}
 		default:
@@ -245,8 +248,10 @@ func TestPreflightOfANewCluster(t *testing.T) {
 		}},
 		"GCP narrow role": {cloud: "gcp", account: fakeAccount{limits: gcpLimits, denied: []string{"regions", "images"}},
 			warnings: []string{"cannot check the quotas: HTTP 403", "cannot check the image boot: HTTP 403"}},
-		"GCP zone":          {cloud: "gcp", account: fakeAccount{absent: "europe-west3-b"}, problems: []string{"n2-standard-2 is not available in europe-west3-b"}},
-		"GCP missing image": {cloud: "gcp", account: fakeAccount{absent: "image"}, problems: []string{"the image boot does not exist"}},
+		"GCP zone":             {cloud: "gcp", account: fakeAccount{absent: "europe-west3-b"}, problems: []string{"n2-standard-2 is not available in europe-west3-b"}},
+		"GCP missing image":    {cloud: "gcp", account: fakeAccount{absent: "image"}, problems: []string{"the image boot does not exist"}},
+		"GCP deprecated image": {cloud: "gcp", account: fakeAccount{state: "DEPRECATED"}},
+		"GCP obsolete image":   {cloud: "gcp", account: fakeAccount{state: "OBSOLETE"}, problems: []string{"the image boot is obsolete"}},
 		"GCP unfit image": {cloud: "gcp", account: fakeAccount{arm: true, imageGiB: 20},
 			problems: []string{"e2-micro cannot run the ARM64 image boot", "must be at least 20", "n2-standard-2 cannot run"}},
 	} {
@@ -278,6 +283,11 @@ func TestPreflightWarnsIfTheCloudIsUnreachable(t *testing.T) {
 		wantError(t, p.checkPlan(t.Context(), k, nil), "")
 		wantLines(t, p.Notes(), []string{"preflight checks were skipped"})
 	}
+}
+
+func TestPreflightKeepsItsProblemsAfterATimeout(t *testing.T) {
+	_, k := new(fakeAccount).provider(t, "gcp", "")
+	wantLines(t, problemsOf(t, verdict(t.Context(), k.kind, k.cluster, []string{"no quota"}, context.DeadlineExceeded)), []string{"no quota"})
 }
 
 func TestPreflightDoesNotQuoteInvalidCredentials(t *testing.T) {

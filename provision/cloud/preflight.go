@@ -107,14 +107,14 @@ func accountPlan(steps []engine.Step, deleted []string) (plan account.Plan) {
 	return plan
 }
 
-// verdict refuses the problems that the checks found. skipped is the reason why they could not run, or nil.
+// verdict refuses the problems that the checks found. skipped is the reason why some or all could not run, or nil.
 func verdict(ctx context.Context, kd kind, c layout.Cluster, problems []string, skipped error) error {
+	if len(problems) > 0 {
+		return remedy.Refuse("%s preflight checks failed:\n  %s", kd.name, strings.Join(problems, "\n  "))
+	}
 	if skipped != nil {
 		c.Note(fmt.Sprintf("the %s preflight checks were skipped: %v", kd.name, skipped))
 		return ctx.Err()
-	}
-	if len(problems) > 0 {
-		return remedy.Refuse("%s preflight checks failed:\n  %s", kd.name, strings.Join(problems, "\n  "))
 	}
 	return nil
 }

@@ -55,6 +55,7 @@ type MachineType struct {
 type Image struct {
 	Architecture string
 	SizeGiB      int
+	Retired      bool // the cloud still lists the image, but boots no machine from it
 }
 
 // Quota is a limit of the account, and its current use.
@@ -182,6 +183,9 @@ func (c checker) checkMachine(ctx context.Context, m Machine) MachineType {
 		c.report.Problem("the image %s does not exist or is not shared with the account; %s", name, remedy.Text("name an available image in the spec"))
 	} else if err != nil {
 		c.report.Unchecked("the image "+name, err)
+	}
+	if image.Retired {
+		c.report.Problem("the image %s is obsolete, so no machine can boot from it; %s", name, remedy.Text("name an available image in the spec"))
 	}
 	if image.Architecture != "" && len(size.Architectures) > 0 && !slices.Contains(size.Architectures, image.Architecture) {
 		c.report.Problem("the machine type %s cannot run the %s image %s", m.Type, image.Architecture, name)

@@ -112,9 +112,11 @@ func (c *client) Image(ctx context.Context, id string) (account.Image, error) {
 	var found struct {
 		Architecture string
 		DiskSizeGb   int `json:"diskSizeGb,string"`
+		Deprecated   struct{ State string }
 	}
 	err := c.call(ctx, computeAPI, id[max(0, strings.Index(id, "projects/")):], nil, &found) // An import records a URL.
-	return account.Image{Architecture: specified(found.Architecture), SizeGiB: found.DiskSizeGb}, err
+	retired := found.Deprecated.State == "OBSOLETE" || found.Deprecated.State == "DELETED"   // A DEPRECATED image still boots.
+	return account.Image{Architecture: specified(found.Architecture), SizeGiB: found.DiskSizeGb, Retired: retired}, err
 }
 
 func specified(architecture string) string {
