@@ -217,6 +217,18 @@ func checkCalicoPools(c *spec.Cluster, values Values) error {
 	return nil
 }
 
+// localAPIConflicts reports an API endpoint on the node itself that not every node serves.
+func localAPIConflicts(c *spec.Cluster, host, port string) []*ValueError {
+	address, _ := netip.ParseAddr(host) // A name is not a loopback address.
+	local := host == "localhost" || address.IsLoopback()
+	served := port == text(components.BalancerPort) || port == text(components.APIServerPort) && len(c.Spec.Workers) == 0
+	if !local || served {
+		return nil
+	}
+	return []*ValueError{{"k8sServicePort", fmt.Sprintf("is not the port of the nodes' API load balancer, which is %d; %s", components.BalancerPort,
+		remedy.Text("remove k8sServiceHost and k8sServicePort from the values"))}}
+}
+
 // Conflicts returns the values of a preset that its operator or agent rejects together. Earlier releases accepted them.
 func Conflicts(c *spec.Cluster, values Values) (out []*ValueError) {
 	value := func(path string) any {
@@ -225,11 +237,11 @@ func Conflicts(c *spec.Cluster, values Values) (out []*ValueError) {
 	}
 	if c.Spec.Network.CNI == "cilium" {
 		for _, feature := range []string{"gatewayAPI.enabled", "ingressController.enabled"} {
-			if text(value(feature)) == "true" && text(value("kubeProxyReplacement")) != "true" && text(value("nodePort.enabled")) != "true" {
+			if text(value(feature)) == "true" && text(value("kubeProxyReplacement")) != "true" {
 				out = append(out, &ValueError{feature, "needs Cilium's replacement for kube-proxy, which requires spec.network.kubeProxy: none"})
 			}
 		}
-		return out
+		return append(out, localAPIConflicts(c, text(value("k8sServiceHost")), text(value("k8sServicePort")))...)
 	}
 	if value(calicoNetwork+"bgp") != "Disabled" || value(calicoNetwork+"clusterRoutingMode") != nil {
 		return nil

@@ -140,6 +140,9 @@ func (v *validator) checkAddons() {
 		names.add(m.Name, path.Child("name"), "add-on name %s")
 		v.checkNamespace(path.Child("namespace"), m.Namespace)
 		v.checkAddonLevel(path, m.Namespace, m.PodSecurity)
+		if strings.Contains(m.Path, "://") {
+			v.blockUp(path.Child("path"), "is a URL, but manifests are read only from local files", "download the file, and name its path")
+		}
 	}
 	for i, c := range a.Charts {
 		path := at("addons", "charts").Index(i)

@@ -20,8 +20,17 @@ func isGCPArmType(machineType string) bool {
 	return slices.Contains([]string{"t2a", "c4a", "n4a"}, series)
 }
 
+// otherPartition matches the regions of the European Sovereign Cloud and of the isolated partitions, which have other ARNs and domains.
+var otherPartition = regexp.MustCompile(`^eusc-|^[a-z]+-iso[a-z]?-`)
+
+// projectInURL finds the project in the URL of a Google Cloud resource.
+var projectInURL = regexp.MustCompile(`(?:^|/)projects/([^/]+)/`)
+
 func (v *validator) checkAWSIdentifiers(path *field.Path, a *AWS) {
 	v.checkCloudID(path.Child("region"), a.Region, `[a-z]+(-[a-z]+)+-\d+`, "an AWS region such as eu-central-1")
+	if otherPartition.MatchString(a.Region) {
+		v.blockUp(path.Child("region"), "is in an AWS partition that is not supported", "use a commercial, GovCloud or China region, or list your machines under the ssh provider")
+	}
 	v.checkCloudID(path.Child("image", "id"), a.Image.ID, `(ami-[0-9a-f]+)?`, "an AMI ID")
 	network := path.Child("network")
 	v.checkCloudID(network.Child("vpcID"), a.Network.VPCID, `(vpc-\w+)?`, "a VPC ID")
@@ -58,6 +67,12 @@ func (v *validator) checkGCPIdentifiers(path *field.Path, g *GCP) {
 	v.checkCloudID(path.Child("region"), g.Region, `[a-z]+(-[a-z]+)+\d+`, "a GCP region such as europe-west3")
 	v.checkCloudID(path.Child("network", "name"), g.Network.Name, name, "a lowercase network name")
 	v.checkCloudID(path.Child("network", "subnetwork"), g.Network.Subnetwork, name, "a lowercase subnetwork name")
+	for _, part := range [][2]string{{"name", g.Network.Name}, {"subnetwork", g.Network.Subnetwork}} {
+		if match := projectInURL.FindStringSubmatch(part[1]); match != nil && match[1] != g.Project {
+			v.blockUp(path.Child("network", part[0]), "is in the project "+match[1]+", but a Shared VPC is not supported",
+				"use a network in the cluster's project, or list your machines under the ssh provider")
+		}
+	}
 	v.checkCloudID(path.Child("image", "name"), g.Image.Name, name, "a lowercase image name")
 	v.checkCloudID(path.Child("image", "family"), g.Image.Family, name, "a lowercase image family")
 	check := func(machine *field.Path, machineType string, image GCPImage) {

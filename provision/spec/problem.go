@@ -25,10 +25,19 @@ type Problem struct {
 	Message string `json:"message"`
 	// Suggestion says what to write instead; may be empty.
 	Suggestion remedy.Text `json:"suggestion,omitempty"`
-	// BlocksUp is set for a warning about a value that cannot work as written. It blocks up, but no recovery.
+	// BlocksUp is set for a warning about a value that cannot work as written. It fails spec validate and blocks up, but no recovery.
 	BlocksUp bool `json:"-"`
 	// Check is set for a warning that a plan reports under a dedicated check.
 	Check string `json:"-"`
+}
+
+// Unworkable returns the warnings that block up as an *Error, or nil.
+func (c *Cluster) Unworkable() error {
+	problems := slices.DeleteFunc(slices.Clone(c.Warnings), func(p Problem) bool { return !p.BlocksUp })
+	if len(problems) == 0 {
+		return nil
+	}
+	return &Error{Path: c.File, Problems: problems}
 }
 
 // String is the problem without its place: field: message; suggestion.
@@ -97,6 +106,9 @@ func sortProblems(problems []Problem) []Problem {
 // suggestField says what the unknown field name probably is: a neighbour's misspelling first,
 // then a field of another object, then whatever comes near.
 func suggestField(name, from string, here []fieldInfo, homes map[string][]string) remedy.Text {
+	if from == "spec.controlPlane.taints" {
+		return "to keep workloads off the control planes or to allow them there, set spec.controlPlane.schedulable"
+	}
 	var names []string
 	for _, f := range here {
 		names = append(names, f.name)

@@ -62,6 +62,29 @@ func (s State) SafeRecipients() []string {
 	return slices.DeleteFunc(slices.Clone(s.AgeRecipients), IsPublishedRecipient)
 }
 
+// MixedRecipients returns the post-quantum recipients and the others, if the spec has both. age encrypts for only one kind.
+func (s State) MixedRecipients() (kinds [][]string) {
+	var postQuantum, others []string
+	for _, text := range s.AgeRecipients {
+		switch r, err := ParseAgeRecipient(text); {
+		case err != nil:
+		case isPostQuantum(r):
+			postQuantum = append(postQuantum, text)
+		default:
+			others = append(others, text)
+		}
+	}
+	if len(postQuantum) == 0 || len(others) == 0 {
+		return nil
+	}
+	return [][]string{others, postQuantum}
+}
+
+func isPostQuantum(r age.Recipient) bool {
+	_, ok := r.(*age.HybridRecipient)
+	return ok
+}
+
 // checkRecipients only warns about samples, because a restore and a revocation must work with a spec that has them.
 func (v *validator) checkRecipients() {
 	const replace = "use a public key from age-keygen (age1...), or a line of an SSH .pub file"
@@ -77,5 +100,9 @@ func (v *validator) checkRecipients() {
 		case RecipientKey(text) == SampleRecipient:
 			v.warn(path, "is the sample key of age's documentation, whose private key you do not have", replace)
 		}
+	}
+	if v.c.Spec.State.MixedRecipients() != nil {
+		v.blockUp(at("state", "ageRecipients"), "mixes post-quantum keys (age1pq...) with SSH keys or other age keys, and age cannot encrypt for both",
+			"use only post-quantum keys, or replace each of them with a new key: age-keygen -pq=false")
 	}
 }

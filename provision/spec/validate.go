@@ -207,6 +207,9 @@ func (v *validator) checkProvider() {
 	}
 }
 
+// Name returns the field of the provider that is set, such as aws.
+func (p *Provider) Name() string { return strings.Join(p.names(), " and ") }
+
 // names lists the providers that are set.
 func (p *Provider) names() []string {
 	var out []string

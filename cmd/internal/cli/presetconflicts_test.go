@@ -13,11 +13,15 @@ import (
 func TestPresetConflictsAreNamed(t *testing.T) {
 	const pool = "{cni: calico, chart: {values: {installation: {calicoNetwork: {ipPools: [{cidr: 10.244.0.0/16, "
 	for network, want := range map[string]string{
-		pool + "blockSize: 26}]}}}}}":                                                    "ipPools[0].encapsulation: is IPIP",
-		pool + "encapsulation: VXLAN}]}}}}}":                                             "",
-		pool + "blockSize: 26}], bgp: Enabled}}}}}":                                      "",
-		"{cni: cilium, chart: {values: {gatewayAPI: {enabled: true}}}}":                  "requires spec.network.kubeProxy: none",
-		"{cni: cilium, kubeProxy: none, chart: {values: {gatewayAPI: {enabled: true}}}}": "",
+		pool + "blockSize: 26}]}}}}}":                                                              "ipPools[0].encapsulation: is IPIP",
+		pool + "encapsulation: VXLAN}]}}}}}":                                                       "",
+		pool + "blockSize: 26}], bgp: Enabled}}}}}":                                                "",
+		"{cni: cilium, chart: {values: {gatewayAPI: {enabled: true}}}}":                            "requires spec.network.kubeProxy: none",
+		"{cni: cilium, chart: {values: {gatewayAPI: {enabled: true}, nodePort: {enabled: true}}}}": "requires spec.network.kubeProxy: none",
+		"{cni: cilium, chart: {values: {k8sServiceHost: localhost, k8sServicePort: 7445}}}":        "remove k8sServiceHost and k8sServicePort from the values",
+		"{cni: cilium, chart: {values: {k8sServiceHost: localhost}}}":                              "",
+		"{cni: cilium, chart: {values: {k8sServiceHost: api.example, k8sServicePort: 443}}}":       "",
+		"{cni: cilium, kubeProxy: none, chart: {values: {gatewayAPI: {enabled: true}}}}":           "",
 	} {
 		path := filepath.Join(t.TempDir(), "spec.yaml")
 		if err := os.WriteFile(path, []byte(phasetest.SSHSpec("v1.37.4", 1, 0, "  network: "+network+"\n")), 0o600); err != nil {

@@ -161,7 +161,9 @@ func validateSpecs(streams Streams, format view.Format, args []string) error {
 			streams.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
 			addPresetWarnings(c)
 			for _, p := range c.Warnings {
-				streams.notes(format)(fmt.Sprintf("warning: %s:%d: %s", cmp.Or(p.File, c.File), p.Line, p))
+				if !p.BlocksUp || loaded.Err != nil {
+					streams.notes(format)(fmt.Sprintf("warning: %s:%d: %s", cmp.Or(p.File, c.File), p.Line, p))
+				}
 			}
 		}
 		if c := loaded.Cluster; c != nil {
@@ -202,7 +204,11 @@ func checkSpec(l spec.Loaded) (SpecFileCheck, error) {
 		check.Problems = append(check.Problems, spec.Problem{Message: err.Error()})
 		return check, err
 	}
-	if problems := manifestProblems(l.Cluster); len(problems) > 0 {
+	problems := manifestProblems(l.Cluster)
+	if unworkable, ok := errors.AsType[*spec.Error](l.Cluster.Unworkable()); ok {
+		problems = append(unworkable.Problems, problems...)
+	}
+	if len(problems) > 0 {
 		check.Problems = problems
 		return check, &spec.Error{Path: l.Path, Problems: problems}
 	}

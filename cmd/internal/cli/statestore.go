@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"filippo.io/age"
+	"filippo.io/age/armor"
 	"golang.org/x/crypto/ssh"
 
 	"clusterctl/cmd/internal/view"
@@ -34,20 +34,14 @@ func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state
 	d.Events = view.Notes(o.streams.Err, o.format)
 	d.Sealed.Identities = sync.OnceValues(o.identities) // A key with a passphrase prompts once.
 	d.Sealed.Unencrypted = c.Spec.State.Unencrypted
-	hasOwn := slices.ContainsFunc(c.Spec.State.AgeRecipients, spec.IsOwnRecipient)
-	for i, text := range c.Spec.State.AgeRecipients {
-		if hasOwn && spec.IsPublishedRecipient(text) { // Without another recipient, the state opens but refuses to encrypt.
-			continue
-		}
-		r, err := spec.ParseAgeRecipient(text)
-		if err != nil {
-			return nil, remedy.Refuse("%s: spec.state.ageRecipients[%d] %v; %s", c.Origin("spec.state.ageRecipients"), i, err,
-				remedy.Text("replace it with a public key from age-keygen (docs/guides/state.md)"))
-		}
-		d.Sealed.Names = append(d.Sealed.Names, text)
-		d.Sealed.Recipients = append(d.Sealed.Recipients, r)
+	var err error
+	if d.Sealed, err = sealedFor(c, d.Sealed, c.Spec.State.AgeRecipients); err != nil {
+		return nil, err
 	}
-	return stateAt(ctx, c, d, c.Spec.State.S3)
+	if d, err = stateAt(ctx, c, d, c.Spec.State.S3); err != nil {
+		return nil, err
+	}
+	return d, unmixRecipients(c, d)
 }
 
 // stateAt returns the state of d's cluster in a bucket, or in the directory if the bucket is nil.
@@ -91,10 +85,17 @@ func (o *clusterOptions) identities() ([]age.Identity, error) {
 	text, from := []byte(value), ageVariable
 	if !strings.HasPrefix(value, "AGE-SECRET-KEY-") && !strings.HasPrefix(value, "-----BEGIN ") && !strings.HasPrefix(value, "#") {
 		var err error
-		if text, err = spec.ReadText(value); err != nil {
+		if text, err = spec.ReadFile(value, spec.MaxTextSize); err == nil && !isAgeFile(text) {
+			text, err = spec.DecodeText(text)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", ageVariable, err)
 		}
 		from = value
+	}
+	if isAgeFile(text) {
+		return nil, remedy.With(fmt.Errorf("the key file %s is encrypted with a passphrase, which is supported only for SSH keys", from),
+			"set "+ageVariable+" to the decrypted key, which this command prints: age --decrypt FILE")
 	}
 	var ids []age.Identity
 	var err error
@@ -112,6 +113,12 @@ func (o *clusterOptions) identities() ([]age.Identity, error) {
 		return nil, fmt.Errorf("%s is not a private key in SSH or \"age\" format: %w", from, hideKey(err))
 	}
 	return ids, nil
+}
+
+// isAgeFile reports whether age has encrypted a file, in its binary or its text format.
+func isAgeFile(content []byte) bool {
+	content = bytes.TrimSpace(content)
+	return bytes.HasPrefix(content, []byte("age-encryption.org/")) || bytes.HasPrefix(content, []byte(armor.Header))
 }
 
 // unlocked returns an SSH private key without its passphrase, for which it asks. An agent is of no use: it signs, and does

@@ -26,9 +26,6 @@ func specWarnings(in Input, f finding.Finding) (out []finding.Finding) {
 			continue
 		}
 		f.Severity, f.Remedy = finding.SeverityWarning, p.Suggestion
-		if p.BlocksUp && in.Cluster.Ordinary {
-			f.Severity = finding.SeverityError
-		}
 		f.Message = fmt.Sprintf("%s:%d: %s: %s", cmp.Or(p.File, s.File), p.Line, p.Field, p.Message)
 		out = append(out, f)
 	}

@@ -13,11 +13,3 @@ func TestAmbiguousValuesAreWarningsWithTheirLine(t *testing.T) {
 		t.Errorf("got %+v", found)
 	}
 }
-
-func TestUnworkableValuesBlockOnlyAnOrdinaryUp(t *testing.T) {
-	in := Input{Env: withPolicy(spec.Network{}), Operation: Up}
-	in.Cluster.Spec.Warnings = []spec.Problem{{Message: "is empty", BlocksUp: true}}
-	requireResults(t, plain(ambiguousValues), in, "warning: is empty")
-	in.Cluster.Ordinary = true
-	requireResults(t, plain(ambiguousValues), in, "error: is empty")
-}

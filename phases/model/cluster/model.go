@@ -65,7 +65,6 @@ type Request struct {
 
 	AdoptionStep AdoptionStep
 
-	Ordinary bool             // the run is an up that is no step of a recovery or of another operation
 	Defaults release.Defaults // the pending defaults that the run may apply
 }
 

@@ -61,6 +61,17 @@ func ownerOf(id state.Identity, c *spec.Cluster) string {
 	return path
 }
 
+// CheckProvider refuses a spec with another provider than the cloud whose machines the state records. A run would orphan
+// or delete those machines.
+func CheckProvider(c *spec.Cluster, dir *state.Dir) error {
+	cloud, err := dir.CloudOfStack(c.Metadata.Name)
+	if err != nil || cloud == "" || cloud == c.Spec.Provider.Name() {
+		return err
+	}
+	return remedy.Refuse("%s: spec.provider is %s, but the state has the cluster's machines on %s, which this command would no longer manage; %s", c.Path, c.Spec.Provider.Name(), cloud,
+		remedy.Textf("restore spec.provider.%s; to manage the machines yourself, move %s out of the state directory", cloud, filepath.Join(dir.Path(), "pulumi")))
+}
+
 // CheckFormat returns an error if the state belongs to a cluster that is too new for this clusterctl to change.
 func CheckFormat(dir *state.Dir) error {
 	id, _, err := dir.Identity()

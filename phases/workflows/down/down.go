@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/phases"
 	"clusterctl/phases/model/command"
+	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/storage/lock"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/run"
@@ -28,7 +29,7 @@ type Options struct {
 // Down lists what will be deleted and asks for the cluster's name. It then deletes the machines that the provider has
 // created, or cleans up the user's hosts. The state goes last. Down returns ErrNothingLeft if there is no cluster.
 func Down(ctx context.Context, s session.Session, options Options) error {
-	if err := s.Admit(nil, command.Down); err != nil {
+	if err := errors.Join(s.Admit(nil, command.Down), inputs.CheckProvider(s.Spec, s.State)); err != nil {
 		return err
 	}
 	plan, err := planDeletion(ctx, s)

@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/finding"
+	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/upgrade"
 	"clusterctl/phases/workflows/session"
 	"clusterctl/provision"
@@ -26,6 +28,11 @@ func inspect(ctx context.Context, s session.Session, intent Intent, checks Check
 	}
 	if err := s.ValidateSkipChecks(); err != nil {
 		return nil, err
+	}
+	if intent.ordinary() {
+		if err := errors.Join(s.Spec.Unworkable(), inputs.CheckProvider(s.Spec, s.State)); err != nil {
+			return nil, err
+		}
 	}
 	r := &Run{Session: s, Intent: intent}
 	if err := r.planMachines(ctx); err != nil {

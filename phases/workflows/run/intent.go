@@ -118,7 +118,7 @@ func (i Intent) defaults() release.Defaults {
 // request returns what the model must know about the intent.
 func (i Intent) request(inv inventory.Inventory) cluster.Request {
 	out := cluster.Request{Replace: i.Replace, Clean: i.Remove.Allow, Revokes: i.Leaked, Purge: i.Remove.Purge, Teardown: i.Command == command.Down,
-		AdoptionStep: i.Adoption, KnownIsolated: i.Isolated, Ordinary: i.ordinary(), Defaults: i.defaults()}
+		AdoptionStep: i.Adoption, KnownIsolated: i.Isolated, Defaults: i.defaults()}
 	if i.Command.Defers() {
 		out.Deferral = &cluster.Deferral{Except: i.Temporary, Rekeys: i.Command.ReplacesKeys()}
 	}
