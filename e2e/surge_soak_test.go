@@ -47,6 +47,8 @@ func TestSurge(t *testing.T) {
 		{Name: "RebootFailsNoRequest", Run: rebootFailsNoRequest},
 		{Name: "KilledDrainIsSettled", Run: killedDrainIsSettled},
 		{Name: "MissingImageStopsTheRun", Run: missingImageStopsTheRun},
+		{Name: "OwnersKeepTheirPods", Run: ownersKeepTheirPods},
+		{Name: "DrainFollowsTheStrategy", Run: drainFollowsTheStrategy},
 		{Name: "PodsWithoutASurgeAreEvicted", Run: podsWithoutASurgeAreEvicted},
 	})
 }
@@ -83,7 +85,7 @@ func serviceNode(t *testing.T, c *harness.Cluster, name string) string {
 
 func rebootFailsNoRequest(t *testing.T, c *harness.Cluster) {
 	c.Kubectl(t, "create", "pdb", "http-0", "--selector", "app=http-0", "--min-available", "1")
-	c.Kubectl(t, "create", "pdb", "http-1", "--selector", "app=http-1", "--max-unavailable", "0")
+	c.Kubectl(t, "create", "pdb", "http-1", "--selector", "app=http-1", "--min-available", "50%")
 	defer c.Kubectl(t, "delete", "pdb", "--all")
 	c.Kubectl(t, "rollout", "pause", "deployment/http-2")
 	defer c.Kubectl(t, "rollout", "resume", "deployment/http-2")
@@ -95,7 +97,7 @@ func rebootFailsNoRequest(t *testing.T, c *harness.Cluster) {
 	}
 	before := generations()
 	withoutOutage(t, c, func() {
-		r := c.CLI(t, append([]string{"reboot", c.Spec, "--yes"}, surgeWorkers...)...).Exits(t, 0)
+		r := c.CLI(t, append([]string{"reboot", c.Spec, "--yes"}, surgeWorkers...)...).Exits(t, 0).Says(t, "for PodDisruptionBudget default/http-0")
 		if strings.Contains(r.Stdout+r.Stderr, "will be down") {
 			t.Errorf("the plan announces downtime:\n%s%s", r.Stdout, r.Stderr)
 		}
@@ -135,6 +137,90 @@ func missingImageStopsTheRun(t *testing.T, c *harness.Cluster) {
 	})
 	c.ImportImage(t, other)
 	withoutOutage(t, c, func() { c.CLI(t, "reboot", c.Spec, "--yes", node).Exits(t, 0) })
+}
+
+// ownedDeployment is a format string for a name, fields of the Deployment's spec, an image and fields of the pod's spec.
+const ownedDeployment = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: %[1]s}, spec: {%[2]s selector: {matchLabels: {app: %[1]s}},
+  template: {metadata: {labels: {app: %[1]s}}, spec: {%[4]s terminationGracePeriodSeconds: 1, containers: [{name: app, image: "%[3]s", imagePullPolicy: Never}]}}}}`
+
+func deployOwned(t *testing.T, c *harness.Cluster, name, deployment, pod string) {
+	t.Helper()
+	manifest := filepath.Join(t.TempDir(), name+".yaml")
+	if err := os.WriteFile(manifest, fmt.Appendf(nil, ownedDeployment, name, deployment, harness.TestImage, pod), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.Kubectl(t, "apply", "--filename", manifest)
+}
+
+func podField(t *testing.T, c *harness.Cluster, app, path string) string {
+	return c.Kubectl(t, "get", "pods", "--selector", "app="+app, "--output", "jsonpath={.items[*]"+path+"}")
+}
+
+func ownersKeepTheirPods(t *testing.T, c *harness.Cluster) {
+	deployOwned(t, c, "data", "", "volumes: [{name: data, emptyDir: {}}],")
+	defer c.Kubectl(t, "delete", "deployment/data", "--cascade=foreground")
+	c.Kubectl(t, "rollout", "status", "deployment/data")
+	node, pod := serviceNode(t, c, "data"), podField(t, c, "data", ".metadata.name")
+	defer c.Kubectl(t, "delete", "pdb", "--all")
+	budget := func(limit string) {
+		c.Kubectl(t, "delete", "pdb", "--all")
+		c.Kubectl(t, "create", "pdb", "data", "--selector", "app=data", limit)
+		c.Kubectl(t, "wait", "pdb/data", "--for=jsonpath={.status.expectedPods}=1")
+	}
+	reboot := []string{"reboot", c.Spec, "--yes", "--allow", "drains,restarts", node}
+	budget("--max-unavailable=0")
+	c.CLI(t, reboot...).Exits(t, 1).Says(t, "PodDisruptionBudget default/data requires all of its pods to stay available")
+	budget("--min-available=1")
+	c.CLI(t, reboot...).Exits(t, 1).Says(t, "would lack the data in its volume data")
+	if now := podField(t, c, "data", ".metadata.name"); now != pod {
+		t.Errorf("the pod was %s, and is %s", pod, now)
+	}
+	c.Kubectl(t, "annotate", "pod", pod, "cluster-autoscaler.kubernetes.io/safe-to-evict=true")
+	c.CLI(t, reboot...).Exits(t, 0).Says(t, "for PodDisruptionBudget default/data")
+	awaitServices(t, c)
+}
+
+// drainFollowsTheStrategy stands in for a lock with a readiness gate, which it opens only while the Deployment has one pod.
+func drainFollowsTheStrategy(t *testing.T, c *harness.Cluster) {
+	defer c.Kubectl(t, "delete", "deployments", "slow", "lock", "--ignore-not-found", "--cascade=foreground")
+	deployOwned(t, c, "slow", "minReadySeconds: 20,", "")
+	c.Kubectl(t, "rollout", "status", "deployment/slow")
+	node := serviceNode(t, c, "slow")
+	deployOwned(t, c, "lock", "strategy: {rollingUpdate: {maxUnavailable: 1}},", `readinessGates: [{conditionType: example.com/lock}],
+    affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, preference: {matchFields: [{key: metadata.name, operator: In, values: [`+node+`]}]}}]}},`)
+	grantLock := func(previous string) {
+		var pod string
+		harness.Eventually(t, 3*time.Minute, "a single new pod", func(context.Context) error {
+			if pod = podField(t, c, "lock", ".metadata.name"); pod == previous || len(strings.Fields(pod)) != 1 {
+				return fmt.Errorf("the pods are %q", pod)
+			}
+			return nil
+		})
+		c.Kubectl(t, "patch", "pod", pod, "--subresource=status", "--patch", `{"status":{"conditions":[{"type":"example.com/lock","status":"True"}]}}`)
+	}
+	grantLock("")
+	c.Kubectl(t, "rollout", "status", "deployment/lock")
+	old := podField(t, c, "lock", ".metadata.name")
+	run := harness.Command{Args: []string{"reboot", c.Spec, "--yes", node}, Env: c.Env}.Start(t)
+	harness.Eventually(t, time.Minute, "a ready replacement beside the old pod", func(context.Context) error {
+		if ready := podField(t, c, "slow", ".status.containerStatuses[0].ready"); ready != "true true" {
+			return fmt.Errorf("the pods' readiness is %q", ready)
+		}
+		return nil
+	})
+	harness.Eventually(t, time.Minute, "the eviction of the old pod", func(context.Context) error {
+		if pods := podField(t, c, "slow", ".metadata.name"); len(strings.Fields(pods)) != 1 {
+			return fmt.Errorf("the pods are %q", pods)
+		}
+		return nil
+	})
+	ready, err := time.Parse(time.RFC3339, podField(t, c, "slow", `.status.conditions[?(@.type=="Ready")].lastTransitionTime`))
+	if err != nil || time.Since(ready) < 20*time.Second {
+		t.Errorf("the old pod is gone %s after its replacement became ready; error %v", time.Since(ready), err)
+	}
+	grantLock(old)
+	run.Wait(t).Exits(t, 0).Says(t, "Deployment default/lock will be down after the eviction", "its readiness gate example.com/lock is not true")
+	awaitServices(t, c)
 }
 
 func podsWithoutASurgeAreEvicted(t *testing.T, c *harness.Cluster) {

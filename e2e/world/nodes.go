@@ -130,13 +130,33 @@ func (db *database) runPods(connected map[string]*machine) {
 		} else if time.Since(p.CreationTimestamp.Time) >= 4*m.Tick && !m.podsFail {
 			started := *p
 			started.Status = corev1.PodStatus{
-				Phase: corev1.PodRunning, PodIP: m.podNet.Next().String(), Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
+				Phase: corev1.PodRunning, PodIP: m.podNet.Next().String(),
+				Conditions:        []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.Now()}},
 				ContainerStatuses: []corev1.ContainerStatus{{ContainerID: m.bootID, Ready: true, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.Now()}}}},
+			}
+			if db.isHeld(p, LockLabel) {
+				if p.Status.Phase == corev1.PodRunning {
+					continue
+				}
+				started.Status.Conditions, started.Status.ContainerStatuses[0].Ready = nil, false
 			}
 			db.put("pods", &started)
 			m.mountCA(db, p)
 		}
 	}
+}
+
+// These labels name something that only one ready pod can hold.
+const (
+	LockLabel  = "lock"  // another pod runs, but is not ready
+	QueueLabel = "queue" // another pod has a scheduling gate
+)
+
+func (db *database) isHeld(p *corev1.Pod, label string) bool {
+	name := p.Labels[label]
+	return name != "" && len(list(db, "pods", p.Namespace, func(other *corev1.Pod) bool {
+		return other.Name != p.Name && other.Labels[label] == name && podReady(other)
+	})) > 0
 }
 
 // watchNodes marks silent nodes, evicts their pods after five minutes, and deletes the pods of deleted Nodes.

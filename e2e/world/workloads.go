@@ -95,6 +95,7 @@ func (db *database) deploy(d *appsv1.Deployment) {
 	set := get[*appsv1.ReplicaSet](db, "replicasets", d.Namespace, d.Name+"-"+hash)
 	if set == nil {
 		set = &appsv1.ReplicaSet{ObjectMeta: named(d.Namespace, d.Name+"-"+hash), Spec: appsv1.ReplicaSetSpec{Selector: d.Spec.Selector, Template: *d.Spec.Template.DeepCopy()}}
+		set.Labels = map[string]string{appsv1.DefaultDeploymentUniqueLabelKey: hash}
 		set.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(d, appsv1.SchemeGroupVersion.WithKind("Deployment"))}
 		set.Spec.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = hash
 		trust := []corev1.VolumeProjection{{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: corev1.LocalObjectReference{Name: caConfigMap}}}}
@@ -132,6 +133,12 @@ func (db *database) schedule() {
 	nodes := list(db, "nodes", "", func(n *corev1.Node) bool { return len(pending) > 0 && nodeReady(n) && !n.Spec.Unschedulable })
 	for _, p := range pending {
 		bound, least := *p, math.MaxInt
+		if bound.Spec.SchedulingGates = nil; db.isHeld(p, QueueLabel) {
+			if bound.Spec.SchedulingGates = []corev1.PodSchedulingGate{{Name: QueueLabel}}; len(p.Spec.SchedulingGates) == 0 {
+				db.put("pods", &bound)
+			}
+			continue
+		}
 		for _, n := range nodes {
 			if load[n.Name] < least && !slices.ContainsFunc(n.Spec.Taints, func(taint corev1.Taint) bool {
 				return !slices.ContainsFunc(p.Spec.Tolerations, func(t corev1.Toleration) bool { return t.Key == "" || t.Key == taint.Key })

@@ -57,11 +57,8 @@ func (e *Env) awaitDetach(ctx context.Context, node, phase string, to event.Sink
 
 func (e *Env) drainOptions(phase string) drain.Options {
 	policy := e.Cluster.Spec.Spec.UpgradePolicy
-	o := drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: drain.Policy(policy.StuckBudget), WaitFor: policy.WaitForPods, Phase: phase}
-	if e.Cluster.Spec.Surges() {
-		o.Surge = &drain.Surge{}
-	}
-	return o
+	return drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: drain.Policy(policy.StuckBudget), WaitFor: policy.WaitForPods, Phase: phase,
+		Surge: drain.SurgeOf(e.Cluster.Spec)}
 }
 
 // The time that the scheduler gets to place a replacement pod. A node that was just uncordoned keeps its taint for a moment,
@@ -73,7 +70,7 @@ const (
 
 // surge returns the time limits for the replacements of a node's pods.
 func (e *Env) surge(node string) *drain.Surge {
-	c, s := e.Cluster, &drain.Surge{}
+	c, s := e.Cluster, drain.SurgeOf(e.Cluster.Spec)
 	if e.Guard.AwaitsWorkloads() {
 		s.Required = c.Spec.WorkloadTimeout()
 	}

@@ -427,6 +427,8 @@ type UpgradePolicy struct {
 	WorkloadTimeout string `json:"workloadTimeout,omitempty"`
 	// Whether a drain starts the replacement of a Deployment's pod before the eviction, if the Deployment would otherwise be down or its PodDisruptionBudget needs another replica. Default true.
 	Surge *bool `json:"surge,omitempty"`
+	// Whether that extra replica may satisfy the PodDisruptionBudget of a pod with an emptyDir or a writable hostPath, whose data the replacement lacks. Default false.
+	SurgeWithLocalData bool `json:"surgeWithLocalData,omitempty"`
 	// Conditions that must hold before each node is disrupted.
 	Checks []RolloutCheck `json:"checks,omitempty"`
 	// Pods that may finish after their node is cordoned, before the drain evicts any pod.

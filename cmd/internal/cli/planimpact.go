@@ -21,6 +21,7 @@ func shownImpact(i *workflow.Impact) *view.Impact {
 		APIDowntime: i.APIDowntime, Grants: converted(i.Grants, shownGrant), DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
 		Withdrawals:     shownWithdrawals(i.Withdrawals),
 		Outages:         converted(i.Outages, func(o check.Outage) view.Outage { return view.Outage(o) }),
+		Budgets:         converted(i.Budgets, func(b check.SatisfiedBudget) view.SatisfiedBudget { return view.SatisfiedBudget(b) }),
 		Kinds:           kindNames(i.Kinds()),
 		AddedRecipients: i.Recipients.Added, RemovedRecipients: i.Recipients.Removed, DecryptsState: i.Recipients.Decrypts,
 	}

@@ -50,7 +50,7 @@ func (s *site) requireAvailable(app string, n int32) {
 
 func otherWorker(name string) string { return map[string]string{"w-1": "w-2", "w-2": "w-1"}[name] }
 
-func TestSurgeSatisfiesBudgetsThatAllowNoEviction(t *testing.T) {
+func TestSurgeSatisfiesBudgetsThatNeedAnotherReplica(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach("cp-1 w-1")
 		s.deploy(history.Deployment(history.SingleReplica, "web", 1))

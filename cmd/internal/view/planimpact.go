@@ -31,6 +31,8 @@ type Impact struct {
 	AddedRecipients   []string `json:"addedRecipients"`
 	RemovedRecipients []string `json:"removedRecipients"`
 	DecryptsState     bool     `json:"decryptsState"` // the keys will be stored without encryption
+
+	Budgets []SatisfiedBudget `json:"satisfiedBudgets"`
 }
 
 // PlannedHost is a host that a run adds, removes or replaces.
@@ -55,6 +57,13 @@ type Outage struct {
 	Name      string `json:"name"`
 	Node      string `json:"node"`
 	Reason    string `json:"reason"`
+}
+
+// SatisfiedBudget is a PodDisruptionBudget that allows the drain of a node only because an extra replica starts first.
+type SatisfiedBudget struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Node      string `json:"node"`
 }
 
 // Interruption is a component that a run restarts or stops.
@@ -124,6 +133,7 @@ func (i Impact) complete() *Impact {
 	i.Grants, i.DeletedData, i.RequiredFlags = orEmpty(i.Grants), orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
 	i.Withdrawals, i.Kinds, i.Outages = orEmpty(i.Withdrawals), orEmpty(i.Kinds), orEmpty(i.Outages)
 	i.AddedRecipients, i.RemovedRecipients = orEmpty(i.AddedRecipients), orEmpty(i.RemovedRecipients)
+	i.Budgets = orEmpty(i.Budgets)
 	return &i
 }
 
@@ -141,7 +151,7 @@ const keyAccessLabel = "Key access"
 
 // rows returns the topics that apply. An incomplete plan does not claim that there is no restart or downtime.
 func (i Impact) rows(much detail) []impactRow {
-	var version, drains, evictions, outages, flags []string
+	var version, drains, evictions, budgets, outages, flags []string
 	switch {
 	case i.NewCluster:
 		version = []string{i.Version + " (new cluster)"}
@@ -157,6 +167,9 @@ func (i Impact) rows(much detail) []impactRow {
 	}
 	for _, e := range i.Evictions {
 		evictions = append(evictions, fmt.Sprintf("%s %s/%s on %s", e.Kind, e.Namespace, e.Name, names(e.Nodes)))
+	}
+	for _, b := range i.Budgets {
+		budgets = append(budgets, fmt.Sprintf("for PodDisruptionBudget %s/%s on %s", b.Namespace, b.Name, b.Node))
 	}
 	for _, o := range i.Outages {
 		outages = append(outages, fmt.Sprintf("%s %s/%s on %s (%s)", o.Kind, o.Namespace, o.Name, o.Node, o.Reason))
@@ -175,6 +188,7 @@ func (i Impact) rows(much detail) []impactRow {
 		{"Hosts replaced", hostItems(i.Replaced)},
 		{"Drains", drains},
 		{"Evictions", evictions},
+		{"Extra replicas", budgets},
 		{"Restarts", restarts},
 		{"Stops", interruptions(i.Stops, names)},
 		{"API downtime", downtime},

@@ -79,8 +79,8 @@ type Input struct {
 	Rebooted []string // the hosts of a rolling reboot
 	Drained  []string // those of them that it drains
 
-	// Outages receives the workloads that the run takes down. It may be nil.
-	Outages *[]Outage
+	// Workloads receives what the run means for the workloads. It may be nil.
+	Workloads *Workloads
 
 	afterRun   bool          // the plan has been applied
 	dnsTimeout time.Duration // for the lookup of an external name

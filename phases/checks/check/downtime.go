@@ -12,6 +12,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/disruption"
+	"clusterctl/phases/engine/drain"
 	"clusterctl/phases/model/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
@@ -67,9 +68,32 @@ type Outage struct {
 	Node, Reason          string
 }
 
+// SatisfiedBudget is a PodDisruptionBudget that allows the drain of a node only because an extra replica starts first.
+type SatisfiedBudget struct {
+	Namespace, Name, Node string
+}
+
+// Workloads is what a run means for the workloads.
+type Workloads struct {
+	Outages []Outage
+	Budgets []SatisfiedBudget
+}
+
+// add records a harm if it belongs to the impact. to may be nil.
+func (to *Workloads) add(node string, harm disruption.Harm, w disruption.Workload) {
+	switch reason, down := outageReasons[harm]; {
+	case to == nil:
+	case down:
+		to.Outages = append(to.Outages, Outage{w.Kind, w.Namespace, w.Name, node, reason})
+	case harm == disruption.Satisfied:
+		to.Budgets = append(to.Budgets, SatisfiedBudget{w.Namespace, w.Name, node})
+	}
+}
+
 // outageReasons has the harms that take a workload down.
 var outageReasons = map[disruption.Harm]string{
-	disruption.NoRoom: "no room", disruption.Volume: "its volume", disruption.Strategy: "its strategy", disruption.Down: "no other replica",
+	disruption.NoRoom: "no room", disruption.Volume: "its volume", disruption.Strategy: "its strategy", disruption.Budget: "its budget",
+	disruption.Down: "no other replica",
 }
 
 // workloadDowntime names the workloads that a run hurts.
@@ -78,7 +102,7 @@ func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
 	defer cancel()
 	f := finding.Finding{Check: "workload-downtime", Severity: finding.SeverityWarning}
 	fate, evicting := fates(in)
-	forecast, err := disruption.Predict(ctx, in.Kube, disruption.Drains{Fate: fate, Groups: drainGroups(in, evicting), Nodes: schedulable(in), Surge: in.Cluster.Spec.Surges()})
+	forecast, err := disruption.Predict(ctx, in.Kube, disruption.Drains{Fate: fate, Groups: drainGroups(in, evicting), Nodes: schedulable(in), Surge: drain.SurgeOf(in.Cluster.Spec)})
 	if err != nil {
 		f.Message = fmt.Sprintf("cannot check which workloads will be down: %v", err)
 		return []finding.Finding{f}
@@ -86,15 +110,16 @@ func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	for _, h := range in.Cluster.Known().Hosts {
 		for _, harm := range slices.Sorted(maps.Keys(forecast[h.Name])) {
+			for _, w := range forecast[h.Name][harm] {
+				in.Workloads.add(h.Name, harm, w)
+			}
+			if harm == disruption.Satisfied {
+				continue
+			}
 			f.Host = h.Name
 			f.Message, f.Remedy = describeHarm(harm, evicting[h.Name])
 			f.Message += ": " + workloadNames(forecast[h.Name][harm])
 			out = append(out, f)
-			for _, w := range forecast[h.Name][harm] {
-				if reason, down := outageReasons[harm]; down && in.Outages != nil {
-					*in.Outages = append(*in.Outages, Outage{w.Kind, w.Namespace, w.Name, h.Name, reason})
-				}
-			}
 		}
 	}
 	return out
@@ -116,6 +141,8 @@ func describeHarm(h disruption.Harm, drained bool) (string, remedy.Text) {
 		return "these workloads have a volume that only one node or pod can use, so they will be down during " + during, ""
 	case disruption.Strategy:
 		return "the strategy of these Deployments allows no extra pod, so they will be down during " + during, ""
+	case disruption.Budget:
+		return "the PodDisruptionBudgets of these Deployments rule out an extra pod, so they will be down if the drain removes their pods", ""
 	case disruption.Reduced:
 		return "the other nodes lack the capacity for these workloads, so they will have fewer replicas until a node can run them", ""
 	case disruption.Interrupted:

@@ -72,6 +72,9 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options
 			if p.Obstacle == drain.Stranded {
 				f.Remedy = "start one of these workers, or add another one to the spec"
 			}
+			if p.Obstacle == drain.LocalData {
+				f.Remedy = "relax the PodDisruptionBudget; if the data may be lost, annotate the pod template with cluster-autoscaler.kubernetes.io/safe-to-evict=true, or set spec.upgradePolicy.surgeWithLocalData: true"
+			}
 			if p.Unmanaged() {
 				f.Remedy = "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete"
 			}

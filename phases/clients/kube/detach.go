@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -62,35 +63,60 @@ func PreviousReplicaSet(p *corev1.Pod) string {
 	return DeploymentOf(p) + "-" + p.Annotations[hashAnnotation]
 }
 
+// ErrMutated reports that an admission webhook or policy would restart a pod if its labels changed.
+var ErrMutated = errors.New("an admission webhook or policy would change the pod's image")
+
 // Detach takes a pod of a Deployment from its ReplicaSet. The Deployment becomes its owner, but not its controller, so the
 // pod is still deleted with the Deployment, and no GitOps controller prunes it.
 func Detach(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, d *appsv1.Deployment) error {
 	owner := metav1.OwnerReference{APIVersion: "apps/v1", Kind: "Deployment", Name: d.Name, UID: d.UID}
-	return changeOwner(ctx, api, p, metav1.GetControllerOfNoCopy(p).UID, owner, detachedHash, new(p.Labels[hashLabel]))
+	change := ownerChange{from: metav1.GetControllerOfNoCopy(p).UID, to: owner, hash: detachedHash, annotation: new(p.Labels[hashLabel])}
+	after, err := change.apply(ctx, api, p, metav1.DryRunAll)
+	if after == nil {
+		return err
+	}
+	sameImage := func(a, b corev1.Container) bool { return a.Image == b.Image }
+	if !slices.EqualFunc(slices.Concat(p.Spec.InitContainers, p.Spec.Containers), slices.Concat(after.Spec.InitContainers, after.Spec.Containers), sameImage) {
+		return ErrMutated
+	}
+	_, err = change.apply(ctx, api, p)
+	return err
 }
 
 // Reattach returns a detached pod to its ReplicaSet. That then deletes its surplus pod, and prefers one that is not ready.
 func Reattach(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, set *appsv1.ReplicaSet) error {
 	owner := metav1.NewControllerRef(set, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))
-	return changeOwner(ctx, api, p, deploymentReference(p).UID, *owner, p.Annotations[hashAnnotation], nil)
+	_, err := ownerChange{from: deploymentReference(p).UID, to: *owner, hash: p.Annotations[hashAnnotation]}.apply(ctx, api, p)
+	return err
 }
 
-// changeOwner replaces a pod's owner and its template hash in one write. A nil annotation is deleted.
-func changeOwner(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, from types.UID, to metav1.OwnerReference, hash string, annotation *string) error {
+// ownerChange replaces a pod's owner and its template hash in one write.
+type ownerChange struct {
+	from       types.UID
+	to         metav1.OwnerReference
+	hash       string
+	annotation *string // nil deletes it
+}
+
+// apply returns the changed pod, or nil if the pod was deleted.
+func (c ownerChange) apply(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, dryRun ...string) (*corev1.Pod, error) {
 	patch, err := json.Marshal(map[string]map[string]any{"metadata": {
 		"uid":             p.UID,
-		"labels":          map[string]string{hashLabel: hash},
-		"annotations":     map[string]*string{hashAnnotation: annotation},
-		"ownerReferences": []any{map[string]string{"$patch": "delete", "uid": string(from)}, to},
+		"labels":          map[string]string{hashLabel: c.hash},
+		"annotations":     map[string]*string{hashAnnotation: c.annotation},
+		"ownerReferences": []any{map[string]string{"$patch": "delete", "uid": string(c.from)}, c.to},
 	}})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	_, err = api.CoreV1().Pods(p.Namespace).Patch(ctx, p.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{FieldManager: FieldManager})
-	if Deleted(err) != nil {
-		return fmt.Errorf("cannot change the owner of pod %s/%s: %w", p.Namespace, p.Name, err)
+	after, err := api.CoreV1().Pods(p.Namespace).Patch(ctx, p.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{FieldManager: FieldManager, DryRun: dryRun})
+	switch {
+	case err == nil:
+		return after, nil
+	case Deleted(err) == nil:
+		return nil, nil
 	}
-	return nil
+	return nil, fmt.Errorf("cannot change the owner of pod %s/%s: %w", p.Namespace, p.Name, err)
 }
 
 // DetachedPods returns the detached pods that are not terminating. An empty node selects all nodes.

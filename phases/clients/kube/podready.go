@@ -41,5 +41,13 @@ func WhyNotReady(p *corev1.Pod) string {
 			return fmt.Sprintf("is not ready: container %s is running, but has not passed its readiness check", c.Name)
 		}
 	}
+	for _, gate := range p.Spec.ReadinessGates {
+		passed := func(c corev1.PodCondition) bool {
+			return c.Type == gate.ConditionType && c.Status == corev1.ConditionTrue
+		}
+		if p.Status.Phase == corev1.PodRunning && !slices.ContainsFunc(p.Status.Conditions, passed) {
+			return fmt.Sprintf("is not ready: its readiness gate %s is not true", gate.ConditionType)
+		}
+	}
 	return "is not ready: its phase is " + string(p.Status.Phase)
 }

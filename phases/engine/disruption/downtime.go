@@ -6,44 +6,97 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/drain"
 )
 
-// owners knows which workloads a surge keeps available. It is nil if the run does not surge.
-type owners struct {
+// surge knows which workloads an extra replica keeps available. It is nil if the run does not surge.
+type surge struct {
+	settings    *drain.Surge
+	budgets     []policyv1.PodDisruptionBudget
+	budgeted    map[types.NamespacedName]budgeted // the evicted pods whose budgets need or forbid an extra replica
 	overlap     drain.Overlap
 	deployments map[Workload]*appsv1.Deployment // only the fields that the overlap reads
 }
 
-func readOwners(ctx context.Context, api kubernetes.Interface, surge bool) (*owners, error) {
-	if !surge {
+// budgeted is a pod with the verdict of its PodDisruptionBudget.
+type budgeted struct {
+	pod     *corev1.Pod
+	owner   Workload
+	verdict drain.Verdict
+	budget  string
+}
+
+func newSurge(ctx context.Context, api kubernetes.Interface, settings *drain.Surge) (*surge, error) {
+	if settings == nil {
 		return nil, nil
 	}
-	overlap, err := drain.ReadOverlap(ctx, api, metav1.NamespaceAll)
+	budgets, err := drain.Budgets(ctx, api)
 	if err != nil {
 		return nil, err
 	}
-	o := &owners{overlap, map[Workload]*appsv1.Deployment{}}
+	return &surge{settings: settings, budgets: budgets, budgeted: map[types.NamespacedName]budgeted{}, deployments: map[Workload]*appsv1.Deployment{}}, nil
+}
+
+// judge records what the budget of an evicted pod says about an extra replica.
+func (s *surge) judge(p *corev1.Pod) {
+	if s == nil || kube.DeploymentOf(p) == "" {
+		return
+	}
+	if verdict, budget := s.settings.Judge(p, s.budgets); verdict != drain.ExtraOptional {
+		s.budgeted[nameOf(p)] = budgeted{overlapFields(p), OwnerOf(p), verdict, budget}
+	}
+}
+
+// overlapFields reduces a pod to the fields that drain.Overlap reads.
+func overlapFields(p *corev1.Pod) *corev1.Pod {
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name, Labels: p.Labels},
+		Spec:       corev1.PodSpec{NodeName: p.Spec.NodeName, Volumes: p.Spec.Volumes, Tolerations: p.Spec.Tolerations},
+	}
+}
+
+// readOwners reads the Deployments, if a budget depends on them or a workload is confined to one node.
+func (s *surge) readOwners(ctx context.Context, api kubernetes.Interface, confined bool) (err error) {
+	if s == nil || !confined && len(s.budgeted) == 0 {
+		return nil
+	}
+	if s.overlap, err = drain.ReadOverlap(ctx, api, metav1.NamespaceAll); err != nil {
+		return err
+	}
 	err = kube.Each(ctx, api.AppsV1().Deployments(metav1.NamespaceAll).List, metav1.ListOptions{}, func(d *appsv1.Deployment) {
 		kept := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Strategy: d.Spec.Strategy}}
 		kept.Spec.Template.Spec.NodeName = d.Spec.Template.Spec.NodeName
-		o.deployments[Workload{"apps/v1", "Deployment", d.Namespace, d.Name}] = kept
+		s.deployments[Workload{"apps/v1", "Deployment", d.Namespace, d.Name}] = kept
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cannot list Deployments: %w", err)
+		return fmt.Errorf("cannot list Deployments: %w", err)
 	}
-	return o, nil
+	return nil
+}
+
+// addSatisfied adds the budgets that an extra replica satisfies to a forecast.
+func (s *surge) addSatisfied(to Forecast, short map[types.NamespacedName]Shortage) {
+	if s == nil {
+		return
+	}
+	for name, b := range s.budgeted {
+		if b.verdict == drain.ExtraNeeded && short[name] == Placed && s.overlap.Restriction(s.deployments[b.owner], b.pod) == drain.Unrestricted {
+			to.add(b.pod.Spec.NodeName, Satisfied, Workload{"policy/v1", "PodDisruptionBudget", name.Namespace, b.budget})
+		}
+	}
 }
 
 // downtime returns why a workload is down when a drain evicts all of its ready replicas. p is one of them.
-func (o *owners) downtime(w Workload, p *corev1.Pod, short Shortage) (harm Harm, down bool) {
-	restriction := drain.ByOwner
-	if o != nil {
-		restriction = o.overlap.Restriction(o.deployments[w], p)
+func (s *surge) downtime(w Workload, p *corev1.Pod, short Shortage) (harm Harm, down bool) {
+	restriction, verdict := drain.ByOwner, drain.ExtraOptional
+	if s != nil {
+		restriction, verdict = s.overlap.Restriction(s.deployments[w], p), s.budgeted[nameOf(p)].verdict
 	}
 	switch {
 	case short == NoNode || short == NoCapacity:
@@ -52,6 +105,8 @@ func (o *owners) downtime(w Workload, p *corev1.Pod, short Shortage) (harm Harm,
 		return Volume, true
 	case restriction == drain.ByStrategy:
 		return Strategy, true
+	case verdict.Forbids():
+		return Budget, true
 	}
 	return Down, restriction != drain.Unrestricted
 }

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"clusterctl/phases/clients/kube"
+	"clusterctl/phases/engine/drain"
 	"clusterctl/provision/fanout"
 )
 
@@ -39,11 +40,13 @@ const (
 	NoRoom                  // all ready replicas are on one node, and fit on no other
 	Volume                  // all ready replicas are on one node, and have a volume that only one node or pod can use
 	Strategy                // all ready replicas are on one node, and their Deployment allows no extra pod
+	Budget                  // all ready replicas are on one node, and their PodDisruptionBudget allows no extra pod
 	Down                    // all ready replicas are on one node, and no replacement starts first
 	Reduced                 // the other nodes lack the capacity for some replicas
 	Interrupted             // a pod that runs to completion loses its progress
 	Delays                  // the drain waits for a pod to finish
 	Returns                 // a pod tolerates the cordon, so its replacement may be placed on the same node
+	Satisfied               // an extra replica satisfies a PodDisruptionBudget, which takes the place of the workload
 )
 
 // Forecast has the workloads of each harm, by node. Each list is sorted.
@@ -63,7 +66,7 @@ type Drains struct {
 	Fate   func(*corev1.Pod) Fate
 	Groups [][]string     // the nodes that are drained at the same time
 	Nodes  []*corev1.Node // that accept pods
-	Surge  bool           // replacements start before the evictions
+	Surge  *drain.Surge   // nil unless replacements start before the evictions
 }
 
 // Predict returns what a run does to the workloads.
@@ -71,6 +74,10 @@ func Predict(ctx context.Context, api kubernetes.Interface, run Drains) (Forecas
 	out := Forecast{}
 	confined := map[Workload]*corev1.Pod{} // a pod on the node on which the run stops all ready replicas; nil if there is no such node
 	jobs, evicted := map[Workload][]jobPod{}, map[types.NamespacedName]bool{}
+	surge, err := newSurge(ctx, api, run.Surge)
+	if err != nil {
+		return nil, err
+	}
 	room, err := ReadRoom(ctx, api, run.Nodes, func(p *corev1.Pod) {
 		if kube.NodeOwned(p) || kube.DaemonPod(p) {
 			return
@@ -78,10 +85,13 @@ func Predict(ctx context.Context, api kubernetes.Interface, run Drains) (Forecas
 		f, w, node := run.Fate(p), OwnerOf(p), p.Spec.NodeName
 		if _, serves := workloadOf(p); serves && kube.PodReady(p) {
 			evicted[nameOf(p)] = f == Evicted || f == Awaited
+			if evicted[nameOf(p)] {
+				surge.judge(p)
+			}
 			if first, seen := confined[w]; f == Kept || seen && (first == nil || first.Spec.NodeName != node) {
 				confined[w] = nil
 			} else {
-				confined[w] = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name, Labels: p.Labels}, Spec: corev1.PodSpec{NodeName: node, Volumes: p.Spec.Volumes}}
+				confined[w] = overlapFields(p)
 			}
 		}
 		switch {
@@ -111,14 +121,14 @@ func Predict(ctx context.Context, api kubernetes.Interface, run Drains) (Forecas
 			}
 		})
 	}
-	owners, err := readOwners(ctx, api, run.Surge && len(confined) > 0)
-	if err != nil {
+	if err := surge.readOwners(ctx, api, len(confined) > 0); err != nil {
 		return nil, err
 	}
+	surge.addSatisfied(out, short)
 	for w, p := range confined {
 		if !evicted[nameOf(p)] {
 			out.add(p.Spec.NodeName, Down, w)
-		} else if harm, down := owners.downtime(w, p, short[nameOf(p)]); down {
+		} else if harm, down := surge.downtime(w, p, short[nameOf(p)]); down {
 			out.add(p.Spec.NodeName, harm, w)
 		}
 	}

@@ -45,6 +45,10 @@ func Tight(budgets []policyv1.PodDisruptionBudget) []Budget {
 	return out
 }
 
-func zero(v *intstr.IntOrString) bool {
-	return v != nil && (v.String() == "0" || v.String() == "0%")
+func zero(v *intstr.IntOrString) bool { return v != nil && scaled(v, 100) == 0 }
+
+// scaled resolves a number or a percentage that the API server has validated, and rounds down.
+func scaled(v *intstr.IntOrString, total int) int {
+	n, _ := intstr.GetScaledValueFromIntOrPercent(v, total, false)
+	return n
 }

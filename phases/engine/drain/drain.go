@@ -148,7 +148,7 @@ func (d *drainer) giveUp(ctx context.Context, cause error) error {
 	if !stuck {
 		return nil // The API does not work. The next run settles the pods.
 	}
-	err := Settle(ctx, d.api, d.node)
+	err := d.Surge.Settle(ctx, d.api, d.node)
 	if d.Stuck == Skip {
 		err = errors.Join(err, kube.Uncordon(ctx, d.api, d.node))
 	}

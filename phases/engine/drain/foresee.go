@@ -37,6 +37,7 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 			} else if surges {
 				continue
 			}
+			why = o.explainLocalData(&p, budgets, why)
 		}
 		if over, _ := matching(p, budgets); why.text == "" && o.Stranded != "" && len(over) == 1 && ready(p) && !toleratesControlPlanes(p) { // keeps has reported any error.
 			name := p.Namespace + "/" + over[0].Name
@@ -49,6 +50,17 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 		}
 	}
 	return out, nil
+}
+
+// explainLocalData adds to a budget's refusal that the pod's data rules out an extra replica, if it does.
+func (o Options) explainLocalData(p *corev1.Pod, budgets []policyv1.PodDisruptionBudget, why reason) reason {
+	if o.Surge == nil || kube.DeploymentOf(p) == "" {
+		return why
+	}
+	if verdict, _ := o.Surge.Judge(p, budgets); verdict != ExtraUseless {
+		return why
+	}
+	return reason{why.text + ", and an extra replica would lack the data in its volume " + localVolume(p), LocalData}
 }
 
 // keeps says why a pod can never be evicted; empty when it can (Kubernetes,

@@ -2,6 +2,7 @@ package drain
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,6 +35,8 @@ type delay uint8
 const (
 	starting delay = iota
 	unschedulable
+	gated
+	unready
 	failing
 	budgetRefuses
 )
@@ -45,7 +48,7 @@ type handover struct {
 	pod *corev1.Pod // the next pod to move
 
 	done     bool   // the remaining pods are evicted like all others
-	serves   bool   // a replica that the drain does not move is ready
+	serves   bool   // a replica that the drain does not move is available
 	why      string // what the pod waits for; empty if it can be evicted like all others
 	hopeless bool
 	delay    delay
@@ -54,37 +57,25 @@ type handover struct {
 
 func (h *handover) advance(ctx context.Context, budgets []policyv1.PodDisruptionBudget) error {
 	// Another Deployment's extra pod can relax a shared budget for a moment, so this is decided again in each round.
-	dispensable := !kube.Detached(h.pod) && !needsOneMore(h.pod, budgets)
-	if h.why = ""; dispensable && h.serves {
+	verdict, _ := h.Surge.Judge(h.pod, budgets)
+	dispensable := !kube.Detached(h.pod) && verdict != ExtraNeeded
+	if h.why = ""; dispensable && (h.serves || verdict.Forbids()) {
 		return nil
 	}
 	d, err := readDeployment(ctx, h.api, h.pod)
 	if h.done = err == nil && d.wanted() == 0; h.done || err != nil {
 		return err
 	}
-	h.serves = slices.ContainsFunc(d.pods, func(p corev1.Pod) bool {
-		return ready(p) && (p.Spec.NodeName != h.node || !h.Moves(&p) || h.isLate(&p))
-	})
+	h.serves = slices.ContainsFunc(d.pods, func(p corev1.Pod) bool { return d.available(p) && (p.Spec.NodeName != h.node || !h.Moves(&p)) })
 	switch {
 	case dispensable && h.serves:
 		return nil
 	case !kube.Detached(h.pod):
 		return h.detach(ctx, d.Deployment)
-	case !ready(*h.pod):
+	case !ready(*h.pod), verdict == ExtraVetoed:
 		return h.abandon(ctx)
-	case h.serves:
-		refusal, err := evict(ctx, h.api, *h.pod)
-		if err != nil {
-			return err
-		}
-		if evicted := refusal.text == "" || refusal.obstacle == Shutdown; evicted {
-			h.wait(ctx, starting, 0, "its eviction is in progress") // The next round decides about further pods.
-			return nil
-		}
-		if refusal.obstacle != Protected || d.complete() {
-			h.done = refusal.obstacle != Protected || h.wait(ctx, budgetRefuses, budgetLag, refusal.text)
-			return nil
-		}
+	case h.serves && (d.Spec.MinReadySeconds == 0 || d.available(*newest(d.pods))): // A budget counts a pod as soon as it is ready.
+		return h.evictDetached(ctx, d, budgets)
 	}
 	return h.awaitReplacement(ctx, d)
 }
@@ -95,38 +86,77 @@ func (h *handover) detach(ctx context.Context, d *appsv1.Deployment) error {
 		return err
 	}
 	err = kube.Detach(ctx, h.api, h.pod, d)
-	if h.done = apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsInternalError(err); h.done {
-		h.warn(fmt.Sprintf("cannot start a replacement for Deployment %s before the eviction", h.NamespacedName), err)
-		return nil
+	if errors.Is(err, kube.ErrMutated) || apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsInternalError(err) {
+		return h.fallBack(ctx, "its replacement cannot be started first: "+remedy.Quote(err.Error()))
 	}
 	h.wait(ctx, starting, 0, "its replacement has not been created")
 	return err
 }
 
-// awaitReplacement records why no replacement is ready, and gives up if none can be.
+// evictDetached evicts the pod once another replica serves. If its budget refuses, the pod waits for its replacement.
+func (h *handover) evictDetached(ctx context.Context, d deployment, budgets []policyv1.PodDisruptionBudget) error {
+	if verdict, budget := h.Surge.judge(h.pod, budgets, 1); verdict.Forbids() {
+		if h.wait(ctx, budgetRefuses, budgetLag, "only its replacement would satisfy PodDisruptionBudget "+budget) {
+			return h.abandon(ctx)
+		}
+		return nil
+	}
+	refusal, err := evict(ctx, h.api, *h.pod)
+	switch {
+	case err != nil:
+		return err
+	case refusal.text == "" || refusal.obstacle == Shutdown:
+		h.wait(ctx, starting, 0, "its eviction is in progress") // The next round decides about further pods.
+	case refusal.obstacle != Protected || d.complete():
+		h.done = refusal.obstacle != Protected || h.wait(ctx, budgetRefuses, budgetLag, refusal.text)
+	default:
+		return h.awaitReplacement(ctx, d)
+	}
+	return nil
+}
+
+// awaitReplacement records why no replacement is available, and gives up if none can be.
 func (h *handover) awaitReplacement(ctx context.Context, d deployment) error {
 	// The scheduler can see the replacement before the cordon. The detached pod serves while that pod is replaced again.
-	if last := newest(d.pods); len(d.pods) >= d.wanted() && last.Spec.NodeName == h.node && h.Moves(last) && !h.isLate(last) {
+	if last := newest(d.pods); len(d.pods) >= d.wanted() && last.Spec.NodeName == h.node && h.Moves(last) {
+		if kube.ToleratesCordon(last) { // The next one could be placed there too.
+			return h.fallBack(ctx, fmt.Sprintf("its replacement %s tolerates the cordon", last.Name))
+		}
 		_, err := evict(ctx, h.api, *last)
 		h.wait(ctx, starting, 0, fmt.Sprintf("its replacement %s was placed on the same node", last.Name))
 		return err
 	}
-	next := newest(slices.DeleteFunc(d.pods, ready))
+	next := newest(d.unavailable())
 	if next == nil {
 		return h.awaitCreation(ctx)
 	}
-	why := fmt.Sprintf("its replacement %s %s", next.Name, kube.WhyNotReady(next))
+	why, givesUp := fmt.Sprintf("its replacement %s %s", next.Name, kube.WhyNotReady(next)), false
 	switch {
+	case ready(*next):
+		h.wait(ctx, unready, 0, fmt.Sprintf("its replacement %s has not been ready for %d seconds (minReadySeconds)", next.Name, d.Spec.MinReadySeconds))
 	case lacksNode(next):
-		if h.wait(ctx, unschedulable, h.Surge.Scheduling, why) {
-			return h.abandon(ctx)
-		}
+		givesUp = h.wait(ctx, unschedulable, h.Surge.Scheduling, why)
+	case len(next.Spec.SchedulingGates) > 0: // A queue may admit it only when the old pod has released its quota.
+		givesUp = h.wait(ctx, gated, h.patience(retryTime), why)
 	case cannotStart(next):
 		h.hopeless = h.wait(ctx, failing, retryTime, why)
+	case hasRun(next): // It may need a lock that the old pod holds.
+		givesUp = h.wait(ctx, unready, h.patience(retryTime+startupTime(next)), why) && d.oldMayGoFirst()
 	default:
 		h.wait(ctx, starting, 0, why)
 	}
+	if givesUp {
+		return h.fallBack(ctx, why)
+	}
 	return nil
+}
+
+// patience shortens a wait that ends in an eviction, so that it ends before the drain fails.
+func (h *handover) patience(limit time.Duration) time.Duration {
+	if h.Surge.Required == 0 {
+		return limit
+	}
+	return min(limit, h.Surge.Required/2)
 }
 
 func (h *handover) awaitCreation(ctx context.Context) error {
@@ -140,7 +170,7 @@ func (h *handover) awaitCreation(ctx context.Context) error {
 				continue
 			}
 			if strings.Contains(c.Message, "exceeded quota") { // The condition has no code for this.
-				return h.abandon(ctx)
+				return h.fallBack(ctx, "its replacement exceeds a ResourceQuota")
 			}
 			h.hopeless = h.wait(ctx, failing, retryTime, "its replacement cannot be created: "+remedy.Quote(c.Message))
 			return nil
@@ -157,6 +187,17 @@ func (h *handover) wait(ctx context.Context, cause delay, limit time.Duration, w
 	}
 	h.why = why
 	return time.Since(h.since) >= timescale.Of(ctx, limit)
+}
+
+// fallBack leaves the pod to an ordinary eviction, because no replacement can run beside it.
+func (h *handover) fallBack(ctx context.Context, why string) error {
+	if !h.serves {
+		h.warn(fmt.Sprintf("Deployment %s will be down after the eviction of pod %s", h.NamespacedName, h.pod.Name), errors.New(why))
+	}
+	if h.done = !kube.Detached(h.pod); h.done {
+		return nil
+	}
+	return h.abandon(ctx)
 }
 
 // abandon leaves the pod to an ordinary eviction. A budget may need the pod's controller to allow that.
@@ -179,9 +220,25 @@ func cannotStart(p *corev1.Pod) bool {
 	})
 }
 
-// isLate reports whether a pod came to the node after the drain began, so that it is not evicted.
-func (d *drainer) isLate(p *corev1.Pod) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return !d.moving[idOf(p)] && kube.ToleratesCordon(p)
+// hasRun reports whether a container of a pod runs or has failed, and no other waits for its image or its volumes.
+func hasRun(p *corev1.Pod) bool {
+	all := slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses)
+	started := func(c corev1.ContainerStatus) bool { return c.State.Running != nil || c.RestartCount > 0 }
+	creating := func(c corev1.ContainerStatus) bool {
+		return c.State.Waiting != nil && c.State.Waiting.Reason == "ContainerCreating"
+	}
+	return slices.ContainsFunc(all, started) && !slices.ContainsFunc(all, creating)
+}
+
+// startupTime returns how long a pod's probes expect it to take to start.
+func startupTime(p *corev1.Pod) (longest time.Duration) {
+	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+		if probe := c.StartupProbe; probe != nil {
+			longest = max(longest, (time.Duration(probe.InitialDelaySeconds)+time.Duration(probe.PeriodSeconds)*time.Duration(probe.FailureThreshold))*time.Second)
+		}
+		if probe := c.ReadinessProbe; probe != nil {
+			longest = max(longest, time.Duration(probe.InitialDelaySeconds)*time.Second)
+		}
+	}
+	return longest
 }

@@ -26,18 +26,21 @@ const (
 	Unrestricted Restriction = iota
 	ByStrategy               // the Deployment allows no extra pod
 	ByVolume                 // only one node or pod can use a volume
-	ByOwner                  // the owner is not a Deployment, its template names the node, or a selector needs the template hash
+	ByNode                   // the pod names its node or tolerates the cordon, so the replacement might start on the same node
+	ByOwner                  // the owner is not a Deployment, a selector needs the template hash, or another controller would adopt the pod
 )
 
 // Overlap decides which pods may run beside their replacements.
 type Overlap struct {
 	selectors map[string][]labels.Selector  // that mention the template hash, by namespace
+	adopters  map[string][]labels.Selector  // of the controllers that adopt pods without a controller, by namespace
 	shared    map[types.NamespacedName]bool // the claims that several nodes can mount
 }
 
 // ReadOverlap reads the claims and selectors of a namespace, or of all namespaces.
 func ReadOverlap(ctx context.Context, api kubernetes.Interface, namespace string) (Overlap, error) {
-	o, all := Overlap{map[string][]labels.Selector{}, map[types.NamespacedName]bool{}}, metav1.ListOptions{}
+	o := Overlap{selectors: map[string][]labels.Selector{}, adopters: map[string][]labels.Selector{}, shared: map[types.NamespacedName]bool{}}
+	all, withoutHash := metav1.ListOptions{}, metav1.ListOptions{LabelSelector: "!" + appsv1.DefaultDeploymentUniqueLabelKey}
 	err := cmp.Or(
 		kube.Each(ctx, api.CoreV1().PersistentVolumeClaims(namespace).List, all, func(c *corev1.PersistentVolumeClaim) {
 			if modes := c.Spec.AccessModes; slices.Contains(modes, corev1.ReadWriteMany) || slices.Equal(modes, []corev1.PersistentVolumeAccessMode{corev1.ReadOnlyMany}) {
@@ -49,6 +52,15 @@ func ReadOverlap(ctx context.Context, api kubernetes.Interface, namespace string
 		}),
 		kube.Each(ctx, api.PolicyV1().PodDisruptionBudgets(namespace).List, all, func(b *policyv1.PodDisruptionBudget) {
 			o.add(b.Namespace, b.Spec.Selector)
+		}),
+		kube.Each(ctx, api.AppsV1().DaemonSets(namespace).List, all, func(d *appsv1.DaemonSet) {
+			o.addAdopter(d.Namespace, d.Spec.Selector)
+		}),
+		kube.Each(ctx, api.AppsV1().ReplicaSets(namespace).List, withoutHash, func(s *appsv1.ReplicaSet) {
+			o.addAdopter(s.Namespace, s.Spec.Selector)
+		}),
+		kube.Each(ctx, api.CoreV1().ReplicationControllers(namespace).List, all, func(c *corev1.ReplicationController) {
+			o.addAdopter(c.Namespace, &metav1.LabelSelector{MatchLabels: c.Spec.Selector})
 		}),
 		kube.Each(ctx, api.NetworkingV1().NetworkPolicies(namespace).List, all, o.addPolicy))
 	if err != nil {
@@ -81,6 +93,12 @@ func (o Overlap) add(namespace string, s *metav1.LabelSelector) {
 	}
 }
 
+func (o Overlap) addAdopter(namespace string, s *metav1.LabelSelector) {
+	if selector, err := metav1.LabelSelectorAsSelector(s); err == nil { // An invalid one selects nothing.
+		o.adopters[namespace] = append(o.adopters[namespace], selector)
+	}
+}
+
 // Restriction judges a pod. d is nil if the pod belongs to no Deployment.
 func (o Overlap) Restriction(d *appsv1.Deployment, p *corev1.Pod) Restriction {
 	switch {
@@ -90,12 +108,20 @@ func (o Overlap) Restriction(d *appsv1.Deployment, p *corev1.Pod) Restriction {
 		return ByOwner
 	case d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType, d.Spec.Strategy.RollingUpdate != nil && zero(d.Spec.Strategy.RollingUpdate.MaxSurge):
 		return ByStrategy
-	case d.Spec.Template.Spec.NodeName != "", slices.ContainsFunc(o.selectors[p.Namespace], func(s labels.Selector) bool {
-		return s.Matches(labels.Set(p.Labels)) != s.Matches(kube.DetachedLabels(p))
-	}):
+	case d.Spec.Template.Spec.NodeName != "", kube.ToleratesCordon(p):
+		return ByNode
+	case o.needsOwner(p):
 		return ByOwner
 	}
 	return Unrestricted
+}
+
+// needsOwner reports whether other objects would treat a pod differently if it left its ReplicaSet.
+func (o Overlap) needsOwner(p *corev1.Pod) bool {
+	detached := kube.DetachedLabels(p)
+	changes := func(s labels.Selector) bool { return s.Matches(labels.Set(p.Labels)) != s.Matches(detached) }
+	adopts := func(s labels.Selector) bool { return s.Matches(detached) }
+	return slices.ContainsFunc(o.selectors[p.Namespace], changes) || slices.ContainsFunc(o.adopters[p.Namespace], adopts)
 }
 
 // exclusive reports whether a second pod on another node might be unable to use a volume, or might corrupt it.
@@ -108,20 +134,13 @@ func (o Overlap) exclusive(namespace string, v corev1.Volume) bool {
 	return !perPod && v.HostPath == nil && v.NFS == nil
 }
 
-// needsOneMore reports whether a pod's budget allows no eviction now, and would allow one with another healthy pod.
-func needsOneMore(p *corev1.Pod, budgets []policyv1.PodDisruptionBudget) bool {
-	over, _ := matching(*p, budgets) // The eviction reports an invalid budget.
-	if len(over) != 1 {
-		return false
-	}
-	s := over[0].Status
-	return s.ExpectedPods > 0 && s.DisruptionsAllowed == 0 && s.CurrentHealthy >= s.DesiredHealthy
-}
-
 // relieves reports whether a surge lets a drain evict a pod whose budget allows no eviction.
 func (o Options) relieves(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, budgets []policyv1.PodDisruptionBudget) (bool, error) {
 	name := kube.DeploymentOf(p)
-	if o.Surge == nil || name == "" || !ready(*p) || !needsOneMore(p, budgets) {
+	if o.Surge == nil || name == "" || !ready(*p) {
+		return false, nil
+	}
+	if verdict, _ := o.Surge.Judge(p, budgets); verdict != ExtraNeeded {
 		return false, nil
 	}
 	d, err := api.AppsV1().Deployments(p.Namespace).Get(ctx, name, metav1.GetOptions{})

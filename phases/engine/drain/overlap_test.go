@@ -33,20 +33,22 @@ func TestOverlapAllowsASecondPodOnlyWhereItsOwnerDoes(t *testing.T) {
 		object   runtime.Object
 		want     drain.Restriction
 	}{
-		"the default strategy":   {strategy: maxSurge(intstr.FromString("25%"))},
-		"Recreate":               {strategy: appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType}, want: drain.ByStrategy},
-		"maxSurge 0":             {strategy: maxSurge(intstr.FromInt32(0)), want: drain.ByStrategy},
-		"maxSurge 0%":            {strategy: maxSurge(intstr.FromString("0%")), want: drain.ByStrategy},
-		"ReadWriteMany":          {volume: claimed, object: claim(corev1.ReadWriteMany)},
-		"ReadOnlyMany":           {volume: claimed, object: claim(corev1.ReadOnlyMany)},
-		"ReadWriteOnce":          {volume: claimed, object: claim(corev1.ReadWriteOnce), want: drain.ByVolume},
-		"ReadWriteOncePod":       {volume: claimed, object: claim(corev1.ReadWriteOncePod), want: drain.ByVolume},
-		"an iSCSI disk":          {volume: corev1.VolumeSource{ISCSI: &corev1.ISCSIVolumeSource{}}, want: drain.ByVolume},
-		"a Service of the hash":  {object: &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{Selector: hash("abc").MatchLabels}}, want: drain.ByOwner},
-		"a Service of another":   {object: &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{Selector: hash("xyz").MatchLabels}}},
-		"a budget of the hash":   {object: &policyv1.PodDisruptionBudget{ObjectMeta: meta, Spec: policyv1.PodDisruptionBudgetSpec{Selector: hash("abc")}}, want: drain.ByOwner},
-		"a policy of the hash":   {object: &networkingv1.NetworkPolicy{ObjectMeta: meta, Spec: networkingv1.NetworkPolicySpec{PodSelector: *hash("abc")}}, want: drain.ByOwner},
-		"a policy for every pod": {object: &networkingv1.NetworkPolicy{ObjectMeta: meta}},
+		"the default strategy":    {strategy: maxSurge(intstr.FromString("25%"))},
+		"Recreate":                {strategy: appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType}, want: drain.ByStrategy},
+		"maxSurge 0":              {strategy: maxSurge(intstr.FromInt32(0)), want: drain.ByStrategy},
+		"maxSurge 0%":             {strategy: maxSurge(intstr.FromString("0%")), want: drain.ByStrategy},
+		"ReadWriteMany":           {volume: claimed, object: claim(corev1.ReadWriteMany)},
+		"ReadOnlyMany":            {volume: claimed, object: claim(corev1.ReadOnlyMany)},
+		"ReadWriteOnce":           {volume: claimed, object: claim(corev1.ReadWriteOnce), want: drain.ByVolume},
+		"ReadWriteOncePod":        {volume: claimed, object: claim(corev1.ReadWriteOncePod), want: drain.ByVolume},
+		"an iSCSI disk":           {volume: corev1.VolumeSource{ISCSI: &corev1.ISCSIVolumeSource{}}, want: drain.ByVolume},
+		"a Service of the hash":   {object: &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{Selector: hash("abc").MatchLabels}}, want: drain.ByOwner},
+		"a Service of another":    {object: &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{Selector: hash("xyz").MatchLabels}}},
+		"a budget of the hash":    {object: &policyv1.PodDisruptionBudget{ObjectMeta: meta, Spec: policyv1.PodDisruptionBudgetSpec{Selector: hash("abc")}}, want: drain.ByOwner},
+		"a policy of the hash":    {object: &networkingv1.NetworkPolicy{ObjectMeta: meta, Spec: networkingv1.NetworkPolicySpec{PodSelector: *hash("abc")}}, want: drain.ByOwner},
+		"a DaemonSet of all pods": {object: &appsv1.DaemonSet{ObjectMeta: meta, Spec: appsv1.DaemonSetSpec{Selector: &metav1.LabelSelector{}}}, want: drain.ByOwner},
+		"a DaemonSet of another":  {object: &appsv1.DaemonSet{ObjectMeta: meta, Spec: appsv1.DaemonSetSpec{Selector: hash("xyz")}}},
+		"a policy for every pod":  {object: &networkingv1.NetworkPolicy{ObjectMeta: meta}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			api, p := fake.NewClientset(), pod("web", "ReplicaSet")

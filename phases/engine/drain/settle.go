@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/ptr"
@@ -16,19 +18,32 @@ import (
 )
 
 // Settle ends the surges that a drain has left on a node, or on all nodes if node is empty. It evicts a detached pod whose
-// Deployment is complete without it, and returns any other to its ReplicaSet. It never removes the last ready pod.
-func Settle(ctx context.Context, api kubernetes.Interface, node string) error {
+// Deployment is complete without it, unless its budget forbids an extra replica, and returns any other to its ReplicaSet.
+// It never removes the last ready pod. s may be nil.
+func (s *Surge) Settle(ctx context.Context, api kubernetes.Interface, node string) error {
 	pods, err := kube.DetachedPods(ctx, api, node)
+	if err != nil || len(pods) == 0 {
+		return err
+	}
+	budgets, err := Budgets(ctx, api)
+	if err != nil {
+		return err
+	}
 	for i := range pods {
-		err = errors.Join(err, settle(ctx, api, &pods[i]))
+		err = errors.Join(err, s.settle(ctx, api, &pods[i], budgets))
 	}
 	return err
 }
 
-func settle(ctx context.Context, api kubernetes.Interface, p *corev1.Pod) error {
+func (s *Surge) settle(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, budgets []policyv1.PodDisruptionBudget) error {
 	d, err := readDeployment(ctx, api, p)
 	if err != nil {
 		return err
+	}
+	if verdict, _ := s.judge(p, budgets, 1); verdict.Forbids() && ready(*p) {
+		if returned, err := reattach(ctx, api, p); returned || err != nil {
+			return err
+		}
 	}
 	if d.complete() || !ready(*p) {
 		if refusal, err := evict(ctx, api, *p); err != nil || refusal.text == "" || refusal.obstacle == Shutdown {
@@ -88,9 +103,29 @@ func (d deployment) wanted() int {
 	return int(ptr.Deref(d.Spec.Replicas, 1))
 }
 
-// complete reports whether the Deployment has all of its replicas ready without a detached pod.
-func (d deployment) complete() bool {
-	return len(slices.DeleteFunc(slices.Clone(d.pods), func(p corev1.Pod) bool { return !ready(p) })) >= d.wanted()
+// available reports whether a pod has been ready for the Deployment's minReadySeconds.
+func (d deployment) available(p corev1.Pod) bool {
+	least := time.Duration(d.Spec.MinReadySeconds) * time.Second
+	return ready(p) && (least == 0 || slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && time.Since(c.LastTransitionTime.Time) >= least
+	}))
+}
+
+// unavailable returns the pods that are not available.
+func (d deployment) unavailable() []corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(d.pods), d.available)
+}
+
+// missing returns how many available replicas the Deployment lacks without a detached pod.
+func (d deployment) missing() int { return d.wanted() - len(d.pods) + len(d.unavailable()) }
+
+func (d deployment) complete() bool { return d.missing() <= 0 }
+
+// oldMayGoFirst reports whether a rolling update would remove a detached pod before its replacement is available
+// (Kubernetes, pkg/controller/deployment: reconcileOldReplicaSets).
+func (d deployment) oldMayGoFirst() bool {
+	rolling := d.Spec.Strategy.RollingUpdate
+	return rolling != nil && d.missing() <= scaled(rolling.MaxUnavailable, d.wanted())
 }
 
 // newest returns the pod that is most likely the replacement, or nil.

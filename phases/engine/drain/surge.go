@@ -18,6 +18,7 @@ import (
 	"clusterctl/phases/engine/health"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/spec"
 )
 
 // Surge is how a drain waits for the replacements that it starts.
@@ -27,8 +28,18 @@ type Surge struct {
 	Required time.Duration
 	// Scheduling is how long a replacement may be unschedulable before the drain evicts its predecessor anyway.
 	Scheduling time.Duration
+	// LocalData lets an extra replica satisfy the budget of a pod that has data on its node.
+	LocalData bool
 	// Fits reports whether another node has room for a pod. Only Foresee and Blocking use it.
 	Fits func(context.Context, *corev1.Pod) (bool, error)
+}
+
+// SurgeOf returns a spec's surge without time limits, or nil if the spec turns it off.
+func SurgeOf(c *spec.Cluster) *Surge {
+	if !c.Surges() {
+		return nil
+	}
+	return &Surge{LocalData: c.Spec.UpgradePolicy.SurgeWithLocalData}
 }
 
 const (
@@ -50,7 +61,7 @@ func (d *drainer) surge(ctx context.Context) error {
 	err := health.Wait(ctx, []health.Condition{{Name: "replacement pods ready", Host: d.node, Timeout: timeout, Every: every, Check: s.round}}, d.Phase, d.to)
 	if stuck, ok := errors.AsType[*StuckError](err); ok && d.Surge.Required == 0 {
 		d.warn("evicting pods whose replacements are not ready", stuck)
-		return Settle(ctx, d.api, d.node)
+		return d.Surge.Settle(ctx, d.api, d.node)
 	}
 	return err
 }
@@ -76,7 +87,7 @@ func (s *surger) round(ctx context.Context) error {
 	}
 	open, budgets := s.group(pods), map[string][]policyv1.PodDisruptionBudget{}
 	for _, h := range open {
-		if _, listed := budgets[h.Namespace]; !listed && !kube.Detached(h.pod) {
+		if _, listed := budgets[h.Namespace]; !listed {
 			list, err := s.api.PolicyV1().PodDisruptionBudgets(h.Namespace).List(ctx, metav1.ListOptions{})
 			if err != nil {
 				return fmt.Errorf("cannot list PodDisruptionBudgets: %w", err)

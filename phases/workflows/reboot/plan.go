@@ -66,7 +66,7 @@ type Plan struct {
 	MaxUnavailable int // workers
 	Notes          []string
 
-	outages []check.Outage
+	workloads check.Workloads
 }
 
 // With returns the names of the hosts that have a step.

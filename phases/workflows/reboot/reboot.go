@@ -60,7 +60,8 @@ func Hosts(ctx context.Context, s session.Session, want Request, show func(Plan)
 // impact counts a host as rebooted even if --if-needed may spare it.
 func (p Plan) impact(c *cluster.Model) *session.Impact {
 	hosts := p.With(Verify)
-	out := &session.Impact{Drains: p.With(Drain), Outages: p.outages, Restarts: []session.Interruption{{Component: "operating system", Hosts: hosts}}}
+	out := &session.Impact{Drains: p.With(Drain), Outages: p.workloads.Outages, Budgets: p.workloads.Budgets,
+		Restarts: []session.Interruption{{Component: "operating system", Hosts: hosts}}}
 	if planes := c.Inventory.ControlPlanes(); len(planes) == 1 && slices.Contains(hosts, planes[0].Name) {
 		out.APIDowntime = append(out.APIDowntime, "the only API server restarts")
 	}
@@ -104,6 +105,9 @@ func withPlan(ctx context.Context, s session.Session, want Request, show func(Pl
 		if err != nil {
 			return err
 		}
+		for _, b := range p.workloads.Budgets {
+			p.Notes = append(p.Notes, fmt.Sprintf("the drain of %s starts an extra replica for PodDisruptionBudget %s/%s", b.Node, b.Namespace, b.Name))
+		}
 		if err := errors.Join(show(p), s.Operator.ShowFindings(found), finding.Verdict(found)); err != nil {
 			return err
 		}
@@ -135,7 +139,7 @@ func runChecks(ctx context.Context, r *run.Run, checks run.Checks, seen cluster.
 	if err != nil {
 		return nil, err
 	}
-	found, err := checks(ctx, r.Intent.Operation(), check.Input{Env: r.Env, Observed: seen, SkipChecks: r.SkipChecks, Outages: &p.outages,
+	found, err := checks(ctx, r.Intent.Operation(), check.Input{Env: r.Env, Observed: seen, SkipChecks: r.SkipChecks, Workloads: &p.workloads,
 		Rebooted: slices.DeleteFunc(p.With(Verify), c.OnStandby), Drained: slices.DeleteFunc(p.With(Drain), c.OnStandby)})
 	return append(unfinished, found...), err
 }

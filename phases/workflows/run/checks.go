@@ -76,7 +76,7 @@ func (r *Run) checkInput() check.Input {
 		Env: r.Env, Drained: drained, SpecError: r.SpecError, Observed: r.Observed, Planned: r.Planned, Provider: r.Machines, Path: r.Path, State: r.State,
 		Bundles: r.Bundles.Opened(), OpenBundle: r.Bundles.Open, Parallel: r.Parallel, Dial: r.Dial,
 		Fresh: r.fresh || r.Prepared.Fresh, Changes: r.Changes(), AllowRemove: r.Intent.Remove.Allow, SkipChecks: r.SkipChecks, Unattended: r.Unattended,
-		Outages: &r.outages,
+		Workloads: &r.workloads,
 	}
 }
 

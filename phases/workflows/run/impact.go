@@ -51,7 +51,7 @@ func (r *Run) impact() *session.Impact {
 	r.addHosts(out)
 	out.Evictions, out.Recipients = r.evictions(), r.Recipients
 	out.Grants = newGrants(c.OurAddons(), r.Planned)
-	out.Withdrawals, out.Outages = r.withdrawals, r.outages
+	out.Withdrawals, out.Outages, out.Budgets = r.withdrawals, r.workloads.Outages, r.workloads.Budgets
 	for _, w := range r.withdrawals {
 		if w.APIName != "" {
 			out.APIDowntime = append(out.APIDowntime, "permanent for the clients of "+w.APIName)

@@ -52,7 +52,7 @@ type Run struct {
 	pooled      inventory.Inventory // the hosts that pool was opened for
 	contents    survey.Contents     // of the files that the plan updates
 	withdrawals []withdrawal.Withdrawal
-	outages     []check.Outage
+	workloads   check.Workloads
 	later       *session.Impact // of Intent.Outlook; may be nil
 	unreached   bool            // no host is reachable, so only the infrastructure is planned
 	fresh       bool            // the run creates the cluster

@@ -62,6 +62,8 @@ func isStricter(field, was, is string) bool {
 		return is == "stop" || was == "delete"
 	case name == "testImagePulls", name == "surge":
 		return is == "true"
+	case name == "surgeWithLocalData":
+		return is == ""
 	case name == "waitForPods":
 		return was == ""
 	case name == "drainTimeout", name == "workloadTimeout":

@@ -59,6 +59,7 @@ type Impact struct {
 	Restarts, Stops          []Interruption
 	APIDowntime              []string // the reasons; empty if the API stays available
 	Outages                  []check.Outage
+	Budgets                  []check.SatisfiedBudget
 	Grants                   []resource.Grant
 	Recipients               state.Recipients // who can decrypt the cluster's keys
 	Withdrawals              []withdrawal.Withdrawal
