@@ -42,6 +42,7 @@ func TestRemovalOfAWorkerThatJustFailed(t *testing.T) {
 	c := newTwoNodeCluster(t)
 	c.Shell(t, trueWorker, "systemctl stop kubelet && systemd-run --on-active=100ms --timer-property=AccuracySec=1ms ip link set eth0 down")
 	c.Edit(t, "- name: default\n      replicas: 1", "- name: default\n      replicas: 0")
+	c.Edit(t, "  controlPlane:\n", "  controlPlane:\n    schedulable: true\n")
 	c.Edit(t, "\nspec:\n", "\nspec:\n  upgradePolicy: {workloadTimeout: 2m}\n") // Kubernetes replaces the pod after five minutes.
 	c.CLI(t, "up", c.Spec, "--yes", "--allow-remove-all-workers").Exits(t, 0)
 	serving := c.Kubectl(t, "get", "endpointslices", "--namespace=kube-system", "--selector=kubernetes.io/service-name=kube-dns", "--output=jsonpath={..endpoints[?(@.conditions.ready==true)].nodeName}")

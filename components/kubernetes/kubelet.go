@@ -174,7 +174,7 @@ func RegistrationTaints(n components.Node) []corev1.Taint {
 	for _, t := range n.Host.Taints {
 		out = append(out, corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)})
 	}
-	if n.IsControlPlane() && !*n.Spec.Spec.ControlPlane.Schedulable {
+	if n.IsControlPlane() && !n.Spec.PlanesSchedulable() {
 		out = append(out, corev1.Taint{Key: "node-role.kubernetes.io/control-plane", Effect: corev1.TaintEffectNoSchedule})
 	}
 	return out
@@ -193,7 +193,7 @@ func NodeLabels(n components.Node) map[string]string {
 		// backends get node ports opened in their security group.
 		s := n.Spec.Spec
 		cloud := s.Provider.GCP != nil || s.Provider.AWS != nil
-		if cloud && s.Provider.CloudControlled() && !*s.ControlPlane.Schedulable {
+		if cloud && s.Provider.CloudControlled() && !n.Spec.PlanesSchedulable() {
 			labels[corev1.LabelNodeExcludeBalancers] = ""
 		}
 		return labels

@@ -66,6 +66,9 @@ func (c *command) probe() {
 	if data := c.memberIn(memberDir); data != nil {
 		c.printf("@\tforeign\n%s\n@\twal\n%x", memberDir, walHead(data.db.id))
 	}
+	if config := c.read("/etc/kubernetes/kubelet-config.yaml"); config != "" && c.files[unitDir+apiServer] != nil {
+		c.printf("@\tcontrol-plane-taints\n%d", strings.Count(config, "key: node-role.kubernetes.io/control-plane\n"))
+	}
 	c.section("unmounted") // Nothing mounts the entries of a simulated fstab.
 	for line := range strings.Lines(c.read("/etc/fstab")) {
 		if entry := strings.Fields(line); len(entry) > 2 && entry[2] != "swap" && !strings.HasPrefix(line, "#") {

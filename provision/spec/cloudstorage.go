@@ -52,7 +52,7 @@ func (c *Cluster) VolumeType() string {
 // gcpWorkloadMachines lists the machine types of the nodes without taints.
 func (c *Cluster) gcpWorkloadMachines() (out []string) {
 	g := c.Spec.Provider.GCP
-	if schedulable := c.Spec.ControlPlane.Schedulable; schedulable != nil && *schedulable {
+	if c.PlanesSchedulable() {
 		out = append(out, g.ControlPlane.MachineType)
 	}
 	for _, pool := range c.Spec.Workers {

@@ -74,10 +74,6 @@ func (c *Cluster) setDefaults() {
 	if host, port, err := parseEndpoint(cp.Endpoint); err == nil {
 		cp.Endpoint = net.JoinHostPort(host, strconv.Itoa(port))
 	}
-	if cp.Schedulable == nil {
-		none := c.workerCount() == 0
-		cp.Schedulable = &none
-	}
 }
 
 // setDefaults fills in what a bucket omits, where there is one.

@@ -134,7 +134,7 @@ func TestDefaults(t *testing.T) {
 	if c.Spec.Etcd.Quota != "8Gi" || c.EtcdQuota() != 8<<30 || c.Spec.PKI.Algorithm != "ecdsa" || c.Spec.Host.Swap != "allow" {
 		t.Errorf("etcd %+v, pki %+v, host %+v", c.Spec.Etcd, c.Spec.PKI, c.Spec.Host)
 	}
-	if *c.Spec.ControlPlane.Schedulable || c.Spec.ControlPlane.Endpoint != "" {
+	if c.PlanesSchedulable() || c.Spec.ControlPlane.Endpoint != "" {
 		t.Errorf("control plane: %+v", c.Spec.ControlPlane)
 	}
 	if got := c.Spec.Provider.Local.Subnet; got != "10.89.188.0/24" {
@@ -147,7 +147,7 @@ func TestDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !*alone.Spec.ControlPlane.Schedulable {
+	if !alone.PlanesSchedulable() {
 		t.Error("without workers, control planes must be schedulable")
 	}
 }

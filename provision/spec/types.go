@@ -31,6 +31,8 @@ type Cluster struct {
 	Loader Loader `json:"-"`
 	// HubbleRenewalPending is set for a run that must not yet give the Cilium preset that default.
 	HubbleRenewalPending bool `json:"-"`
+	// PresentSchedulable is the value of a running cluster; see PlanesSchedulable.
+	PresentSchedulable *bool `json:"-"`
 	// TrustedFile and Review are set by LoadUntrusted.
 	TrustedFile string  `json:"-"`
 	Review      *Review `json:"-"`
@@ -218,7 +220,7 @@ type ControlPlane struct {
 	CertSANs []string `json:"certSANs,omitempty"`
 	// Unused IPv4 address in the subnet of the control-plane hosts. One host with a ready API server holds it. Kubeconfigs use it unless endpoint is set. Not valid on AWS or GCP.
 	VirtualIP string `json:"virtualIP,omitempty"`
-	// Allow workloads on control-plane nodes. Default: true only if there are no workers.
+	// Allow workloads on control-plane nodes. Default: a running cluster keeps its present value; for a new cluster, true only if it has no workers.
 	Schedulable *bool `json:"schedulable,omitempty"`
 	// KubeletConfiguration fields for control-plane nodes, merged over kubernetes.kubeletConfig.
 	KubeletConfig map[string]any `json:"kubeletConfig,omitempty" sensitive:"text"`

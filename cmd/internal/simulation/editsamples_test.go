@@ -38,6 +38,8 @@ type editCatalog struct {
 		Reason string
 		Fields []string // regular expressions
 	}
+	KeptIfUnset []string // fields whose removal keeps the cluster's value
+
 	Files   map[string]string
 	Bases   map[string]tree
 	Samples map[string][]tree // by the name of their base
@@ -260,7 +262,11 @@ func (e editor) editEachField(c editCatalog, sample tree, plan func(*spec.Cluste
 			} else if value != "" {
 				e.t.Errorf("%s: the second value is invalid: %v", l.field, err)
 			}
-			if got == planned {
+			if value == "" && slices.Contains(c.KeptIfUnset, l.field) {
+				if got != unchanged {
+					e.t.Errorf("%s: its removal %s, but must keep the cluster's value", l.field, got)
+				}
+			} else if got == planned {
 				plans++
 			} else if got == unchanged && !c.lacksEffect(l.field) {
 				e.t.Errorf("%s: the edit from %q to %q %s, but the field is not listed as without effect", l.field, l.first, value, got)

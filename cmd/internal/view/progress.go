@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/charmbracelet/x/ansi"
+
 	"clusterctl/provision/event"
 )
 
@@ -272,7 +274,7 @@ func (p *liveProgress) close() {
 func (p *liveProgress) draw(text string, now time.Time) {
 	var region []string
 	if !p.closed {
-		region = p.region(now, p.console.terminalSize().height-1)
+		region = p.region(now, p.console.terminalSize().width, p.console.terminalSize().height-1)
 	}
 	_ = p.console.update(text, region) // see Progress on write errors
 }
@@ -306,7 +308,7 @@ func firstThenIndented(text string) string { return strings.TrimSpace(Output{}.a
 
 // region is the live lines: phases, below each what it waits for and what its hosts do. When
 // they are more than height the last one says how many are omitted.
-func (p *liveProgress) region(now time.Time, height int) []string {
+func (p *liveProgress) region(now time.Time, width, height int) []string {
 	var out []string
 	if p.work.transferring(now) {
 		out = append(out, "  "+p.work.transfer.Text)
@@ -317,7 +319,7 @@ func (p *liveProgress) region(now time.Time, height int) []string {
 			out = append(out, "    "+oneLine(line))
 		}
 		for _, w := range phase.freshWaits(now) {
-			out = append(out, fmt.Sprintf("    %s %s", p.color.yellow(oneLine(waitText(w))), p.color.faint(wholeSeconds(now.Sub(w.start)))))
+			out = append(out, p.waitLines(w, now, width)...)
 		}
 		for _, s := range phase.steps {
 			out = append(out, fmt.Sprintf("    %s %s", oneLine(joinHost(s.host, s.text)), p.color.faint(wholeSeconds(now.Sub(s.start)))))
@@ -327,6 +329,16 @@ func (p *liveProgress) region(now time.Time, height int) []string {
 		left := len(out) - height + 1
 		out = append(out[:height-1], p.color.faint(fmt.Sprintf("    … and %d more", left)))
 	}
+	return out
+}
+
+// waitLines wraps a wait, because the console cuts long lines and the reason comes last.
+func (p *liveProgress) waitLines(w waitWork, now time.Time, width int) (out []string) {
+	const indent, elapsed = "    ", len(" 10m10s ")
+	for line := range strings.SplitSeq(ansi.Wrap(oneLine(waitText(w)), width-len(indent)-elapsed, ""), "\n") {
+		out = append(out, indent+p.color.yellow(line))
+	}
+	out[len(out)-1] += " " + p.color.faint(wholeSeconds(now.Sub(w.start)))
 	return out
 }
 

@@ -113,6 +113,20 @@ func TestLiveProgressShowsPhasesHostsAndWaits(t *testing.T) {
 	})
 }
 
+func TestLiveProgressShowsTheReasonOfAWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sc, _, sink, stop := liveOn(t, 80, 24)
+		defer stop()
+		sink.Emit(event.Event{Kind: event.Wait, Phase: "nodes", Host: "cp-1", Text: "workloads ready",
+			Err: errors.New("Deployment shop/database has 0 of 1 replicas ready, and pod database-6b7f9c-x2x4k cannot be scheduled: untolerated taint")})
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if text := strings.Join(strings.Fields(sc.text()), " "); !strings.Contains(text, "untolerated taint") {
+			t.Errorf("the reason is missing:\n%s", sc.text())
+		}
+	})
+}
+
 func TestLiveRegionIsBoundedByTheTerminalsHeight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sc, _, sink, stop := liveOn(t, 40, 6)

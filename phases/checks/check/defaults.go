@@ -39,7 +39,7 @@ func changedDefaults(c *cluster.Model) []changedDefault {
 			anyNode(func(h inventory.Host) bool { return !c.Spec.KubeletLayers(h.Pool).Sets("shutdownGracePeriod") }), nil},
 		{release.IPv6MTU, "new pods get an MTU that fits the IPv6 tunnel; running pods keep theirs", flannel && s.Network.HasIPv6() && s.Network.MTU == 0, nil},
 		{release.AWSBalancerLabel, "control-plane nodes are not backends of Service load balancers",
-			s.Provider.AWS != nil && s.Provider.CloudControlled() && !*s.ControlPlane.Schedulable, nil},
+			s.Provider.AWS != nil && s.Provider.CloudControlled() && !c.Spec.PlanesSchedulable(), nil},
 		{release.NetworkManager, "NetworkManager ignores the devices of the CNI", !s.Network.IsPreset() && len(network.ForeignOf(s.Network).Unmanaged) > 0 &&
 			anyNode(func(h inventory.Host) bool { return c.HostFacts(h.Name).NetworkManager }), nil},
 		{release.WorkloadRecovery, "a rollout stops if a workload does not recover", s.UpgradePolicy.WorkloadTimeout == "", nil},

@@ -47,7 +47,7 @@ func ForeseeStuck(ctx context.Context, in Input, nodes []string) []finding.Findi
 	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
 	defer cancel()
 	options, c := drainOptions(in), in.Cluster
-	if workers := c.Inventory.Workers(); len(workers) > 0 && len(c.InScope(workers)) == 0 && !*c.Spec.Spec.ControlPlane.Schedulable &&
+	if workers := c.Inventory.Workers(); len(workers) > 0 && len(c.InScope(workers)) == 0 && !c.Spec.PlanesSchedulable() &&
 		len(c.Where(workers, func(s cluster.HostStatus) bool { return s.NodeReady || s.Condition == cluster.Standby })) == 0 {
 		options.Stranded = "the remaining workers are down: " + strings.Join(inventory.Inventory{Hosts: workers}.Names(), ", ")
 	}

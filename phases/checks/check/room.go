@@ -81,3 +81,18 @@ func drainOptions(in Input) drain.Options {
 	}
 	return o
 }
+
+// Opening returns the nodes that the run adds, labels or taints, as it leaves them. It returns none if the run stops pods,
+// because a workload that already lacks a replica must then not lose another.
+func Opening(in Input) []*corev1.Node {
+	if in.Observed.Nodes == nil || stopsPods(in) {
+		return nil
+	}
+	changed := map[string]bool{}
+	for s := range engine.Each(in.Planned) {
+		if want, ok := s.Want.(resource.Node); ok {
+			changed[want.Host] = true
+		}
+	}
+	return slices.DeleteFunc(NodesAfter(in), func(n *corev1.Node) bool { return !changed[n.Name] })
+}

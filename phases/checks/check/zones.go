@@ -31,7 +31,7 @@ func zoneLosses(c *cluster.Model) (lost []zoneLoss, kept []string) {
 		return nil, nil
 	}
 	runsWorkloads := func(h inventory.Host) bool {
-		return h.Role == inventory.Worker || h.Role == inventory.ControlPlane && *c.Spec.Spec.ControlPlane.Schedulable
+		return h.Role == inventory.Worker || h.Role == inventory.ControlPlane && c.Spec.PlanesSchedulable()
 	}
 	var staying []inventory.Host
 	for _, h := range c.Inventory.Hosts {

@@ -35,9 +35,15 @@ func (f *finder) readWorkloads(ctx context.Context) error {
 		return errNoAPI
 	}
 	seen := map[string]bool{}
-	add := func(name string, pod corev1.PodSpec) {
-		if !seen[name] {
-			seen[name], f.workloads = true, append(f.workloads, workload{name, &corev1.Pod{Spec: pod}})
+	add := func(name, namespace string, pod corev1.PodSpec) {
+		key := name // The pods of a StatefulSet differ in their claims.
+		for _, v := range pod.Volumes {
+			if v.PersistentVolumeClaim != nil {
+				key += " " + v.PersistentVolumeClaim.ClaimName
+			}
+		}
+		if !seen[key] {
+			seen[key], f.workloads = true, append(f.workloads, workload{name, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}, Spec: pod}})
 		}
 	}
 	all, apps := metav1.ListOptions{}, f.API.AppsV1()
@@ -46,32 +52,32 @@ func (f *finder) readWorkloads(ctx context.Context) error {
 		return err
 	}
 	for _, o := range deployments.Items {
-		add(title("Deployment", o.ObjectMeta), o.Spec.Template.Spec)
+		add(title("Deployment", o.ObjectMeta), o.Namespace, o.Spec.Template.Spec)
 	}
 	sets, err := apps.StatefulSets("").List(ctx, all)
 	if err != nil {
 		return err
 	}
 	for _, o := range sets.Items {
-		add(title("StatefulSet", o.ObjectMeta), o.Spec.Template.Spec)
+		add(title("StatefulSet", o.ObjectMeta), o.Namespace, o.Spec.Template.Spec)
 	}
 	daemons, err := apps.DaemonSets("").List(ctx, all)
 	if err != nil {
 		return err
 	}
 	for _, o := range daemons.Items {
-		add(title("DaemonSet", o.ObjectMeta), o.Spec.Template.Spec)
+		add(title("DaemonSet", o.ObjectMeta), o.Namespace, o.Spec.Template.Spec)
 	}
 	jobs, err := f.API.BatchV1().CronJobs("").List(ctx, all)
 	if err != nil {
 		return err
 	}
 	for _, o := range jobs.Items {
-		add(title("CronJob", o.ObjectMeta), o.Spec.JobTemplate.Spec.Template.Spec)
+		add(title("CronJob", o.ObjectMeta), o.Namespace, o.Spec.JobTemplate.Spec.Template.Spec)
 	}
 	return kube.EachPod(ctx, f.API, metav1.NamespaceAll, all, func(p *corev1.Pod) {
 		if owner := disruption.OwnerOf(p); !kube.NodeOwned(p) && !kube.PodEnded(p) {
-			add(owner.String(), p.Spec)
+			add(owner.String(), p.Namespace, p.Spec)
 		}
 	})
 }
@@ -84,7 +90,7 @@ func (f *finder) workloadsWith(ctx context.Context, matches func(*corev1.Pod) bo
 		f.read, f.readError = true, f.readWorkloads(ctx)
 	}
 	for _, w := range f.workloads {
-		if matches(w.pod) {
+		if matches(w.pod) && !slices.Contains(names, w.name) {
 			names = append(names, w.name)
 		}
 	}
@@ -100,13 +106,15 @@ func (f *finder) unplanned(titles []string) []string {
 
 // fromNodes finds the workloads that match a node now, and none after the run.
 func (f *finder) fromNodes(ctx context.Context) []Withdrawal {
-	var lost []*corev1.Node
+	var lost, changed []*corev1.Node
 	causes := map[string]bool{}
 	for i := range f.Nodes {
 		was := schedulable(&f.Nodes[i])
 		changes := []string{"node " + was.Name}
 		if n := slices.IndexFunc(f.NodesAfter, func(n *corev1.Node) bool { return n.Name == was.Name }); n >= 0 {
-			changes = nodeChanges(was, schedulable(f.NodesAfter[n]))
+			if changes = nodeChanges(was, schedulable(f.NodesAfter[n])); len(changes) > 0 {
+				changed = append(changed, was)
+			}
 		} else if !slices.ContainsFunc(f.Steps, func(s plan.Step) bool { return s.Key == resource.NoNode{Name: was.Name}.Key() }) {
 			continue
 		}
@@ -120,16 +128,23 @@ func (f *finder) fromNodes(ctx context.Context) []Withdrawal {
 	if len(lost) == 0 {
 		return nil
 	}
+	var volumes kube.VolumeReach
+	var unread error
+	if len(changed) > 0 && f.API != nil { // Another check guards the volumes of removed nodes.
+		volumes, unread = kube.ReadVolumeReach(ctx, f.API)
+	}
 	users, err := f.workloadsWith(ctx, func(p *corev1.Pod) bool {
 		accepts := func(n *corev1.Node) bool { return kube.Accepts(schedulable(n), p) }
-		return slices.ContainsFunc(lost, accepts) && !slices.ContainsFunc(f.NodesAfter, accepts)
+		runs := func(n *corev1.Node) bool { return accepts(n) && volumes.Allows(n, p) }
+		return slices.ContainsFunc(lost, accepts) && !slices.ContainsFunc(f.NodesAfter, accepts) ||
+			slices.ContainsFunc(changed, runs) && !slices.ContainsFunc(f.NodesAfter, runs)
 	})
 	names := slices.Sorted(maps.Keys(causes))
 	if most := 3; len(names) > most {
 		names = append(names[:most], "others")
 	}
 	return []Withdrawal{withUsers(Withdrawal{What: strings.Join(names, ", "),
-		Remedy: "new pods of these workloads will match no node, so change their node selectors and tolerations first"}, users, err)}
+		Remedy: "new pods of these workloads will match no node, so change their node selectors and tolerations first"}, users, errors.Join(err, unread))}
 }
 
 // fromPlacement finds the bundled workloads whose new node selector or tolerations match no node.

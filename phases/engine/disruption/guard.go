@@ -45,6 +45,8 @@ type Guard struct {
 	Events  event.Sink
 	// Lost reports whether the run removes a node that it cannot reach, or has found the node unhealthy. It may be nil.
 	Lost func(node string) bool
+	// Opening has nodes as a later step of the run leaves them. No wait counts on a pod that needs such a step.
+	Opening []*corev1.Node
 
 	admission fanout.Mutex // held while one node is checked and admitted
 	writes    fanout.Mutex // held while the ConfigMap is created or changed

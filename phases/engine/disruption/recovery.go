@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/phases/clients/kube"
@@ -168,7 +169,7 @@ func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 				return err
 			}
 			now := read[0]
-			short := &NotRecoveredError{Workload: now.Workload, Ready: now.ready(counts), Want: min(left[0].Ready, now.most-g.stranded(ctx, now.pods))}
+			short := &NotRecoveredError{Workload: now.Workload, Ready: now.ready(counts), Want: min(left[0].Ready, now.most-g.stranded(ctx, now.pods)-g.awaitingRun(ctx, now.pods))}
 			if short.Ready >= short.Want {
 				continue
 			}
@@ -190,6 +191,23 @@ func (g *Guard) stranded(ctx context.Context, pods []corev1.Pod) (count int) {
 			continue
 		}
 		if n, err := g.API().CoreV1().Nodes().Get(ctx, p.Spec.NodeName, metav1.GetOptions{}); err == nil && !serving(n) {
+			count++
+		}
+	}
+	return count
+}
+
+// awaitingRun counts the pods without a node that a node will accept after a later step of the run, and does not accept yet.
+func (g *Guard) awaitingRun(ctx context.Context, pods []corev1.Pod) (count int) {
+	for _, p := range pods {
+		opens := func(after *corev1.Node) bool {
+			if !kube.Accepts(after, &p) {
+				return false
+			}
+			now, err := g.API().CoreV1().Nodes().Get(ctx, after.Name, metav1.GetOptions{})
+			return apierrors.IsNotFound(err) || err == nil && !kube.Accepts(now, &p)
+		}
+		if p.Spec.NodeName == "" && p.DeletionTimestamp == nil && slices.ContainsFunc(g.Opening, opens) {
 			count++
 		}
 	}

@@ -15,7 +15,7 @@ const (
 // Refuge returns whether another node can take the pods of a host. Every command that drains a node uses it.
 func (c *Model) Refuge(host string) Refuge {
 	self, _ := c.Inventory.Get(host)
-	planes := *c.Spec.Spec.ControlPlane.Schedulable || self.Role == inventory.ControlPlane // The pods of a control plane tolerate its taint.
+	planes := c.Spec.PlanesSchedulable() || self.Role == inventory.ControlPlane // The pods of a control plane tolerate its taint.
 	best := NoRefuge
 	for _, h := range c.Inventory.Hosts {
 		switch s := c.Hosts[h.Name]; {

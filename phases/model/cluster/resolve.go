@@ -71,6 +71,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 		}
 	}
 	c.resolveFormat(snapshot.Reports)
+	c.learnSchedulable(snapshot.Reports)
 	c.markSuperseded(snapshot)
 	c.resolveStandby(snapshot)
 	c.countKubeadm(snapshot)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"clusterctl/components/release"
+	"clusterctl/phases/storage/state"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
 
@@ -23,6 +25,18 @@ func withPendingDefaults(s *spec.Cluster, pending release.Defaults) *spec.Cluste
 	if pending.Has(release.PolicyEnforcement) {
 		s = new(*s)
 		s.Spec.Network.EnforcementPending = true
+	}
+	return s
+}
+
+// withPresentValues returns the spec with the values that the state knows of a running cluster, for the unset fields that
+// keep them. A survey corrects them from the hosts.
+func withPresentValues(s *spec.Cluster, id state.Identity, before inventory.Inventory) *spec.Cluster {
+	switch {
+	case id.Schedulable != nil:
+		return s.KeepingSchedulable(*id.Schedulable)
+	case len(before.Hosts) > 0: // Earlier releases derived the value in each run.
+		return s.KeepingSchedulable(len(before.Workers()) == 0)
 	}
 	return s
 }

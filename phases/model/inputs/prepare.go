@@ -147,6 +147,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if err != nil {
 		return Prepared{}, err
 	}
+	src.Spec = withPresentValues(src.Spec, id, before)
 	cloud, err := cloudObjects(src.Spec)
 	if err != nil {
 		return Prepared{}, err
@@ -236,6 +237,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 	}
 	id.Format, id.Adoption = p.Cluster.Format, p.Cluster.NextAdoption()
 	id.Uncleaned = p.Cluster.StillUncleaned()
+	id.Schedulable = new(p.Cluster.Spec.PlanesSchedulable())
 	if what := p.Cluster.Revokes; what != "" && !slices.Contains(id.Leaked, what) {
 		id.Leaked = append(slices.Clone(id.Leaked), what)
 	}

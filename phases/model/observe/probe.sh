@@ -204,6 +204,9 @@ selinux_parts() {
 machine() {
   selinux_parts
   dns_pods
+  if [ -e /etc/systemd/system/kube-apiserver.service ] && [ -s /etc/kubernetes/kubelet-config.yaml ]; then
+    section control-plane-taints; grep -cs 'key: node-role.kubernetes.io/control-plane$' /etc/kubernetes/kubelet-config.yaml
+  fi
   section systemd; systemctl show --property=Version --property=Environment 2>/dev/null
   section arch; { read -r arch </proc/sys/kernel/arch; } 2>/dev/null && printf '%s\n' "$arch" || uname -m
   section container; [ -r /run/systemd/container ] || systemd-detect-virt --container 2>/dev/null

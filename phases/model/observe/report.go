@@ -32,6 +32,8 @@ type Report struct {
 
 	MissingMounts MissingMounts `json:",omitzero"`
 
+	Schedulable *bool `json:",omitempty"` // the kubelet is configured without the control-plane taint; nil on other hosts
+
 	SELinuxParts []string `json:",omitempty"` // what an enabled SELinux offers: "tools", "containers"
 	Networkd     bool     `json:",omitempty"` // systemd-networkd is running
 
@@ -148,6 +150,9 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.FirewalldZones = firewalldZones(r.sections["firewalld-zones"])
 	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
 	rep.MissingMounts = r.missingMounts()
+	if count := r.section("control-plane-taints"); count != "" {
+		rep.Schedulable = new(count == "0")
+	}
 	rep.SELinuxParts = r.sections["selinux"]
 	rep.Networkd = r.units["systemd-networkd.service"]["ActiveState"] == "active"
 	rep.Flannel = flannel.ParseState(r.sections["flannel"])

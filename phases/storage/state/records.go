@@ -35,6 +35,9 @@ type Identity struct {
 	// RestoredAt is when the last restore started. It is cleared when up has deleted the Nodes that the backup brought back.
 	RestoredAt time.Time `json:"restoredAt,omitzero"`
 
+	// Schedulable is whether the control-plane nodes accept workloads. It is nil in the state of an earlier release.
+	Schedulable *bool `json:"schedulable,omitempty"`
+
 	Adoption *Adoption `json:"adoption,omitempty"` // nil unless an adoption is open
 
 	AdoptionFinalized bool `json:"adoptionFinalized,omitempty"` // the cluster came from kubeadm and cannot return to it

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/phases"
+	"clusterctl/phases/checks/check"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
@@ -212,6 +213,9 @@ func (r *Run) converge(ctx context.Context) error {
 	}
 	if err := r.SaveBeforeChanges(ctx); err != nil {
 		return err
+	}
+	if guard := r.Env.Guard; guard != nil {
+		guard.Opening = check.Opening(r.checkInput())
 	}
 	return r.walk(ctx)
 }

@@ -207,6 +207,7 @@ func (r *Run) planSteps(seen cluster.Snapshot) (err error) {
 	}
 	r.Notes = slices.Concat(r.Notes, r.Intent.Notes, r.Intent.KeyChange.Notes)
 	r.noteSpec()
+	r.noteSchedulable()
 	r.noteLeavers()
 	r.noteKept()
 	r.noteDefaults()

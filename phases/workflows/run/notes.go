@@ -55,6 +55,19 @@ func (r *Run) noteSpec() {
 	}
 }
 
+// noteSchedulable says that the first worker, or the removal of the last one, does not change the control planes' taint.
+func (r *Run) noteSchedulable() {
+	c := r.Model()
+	had, has := len(c.Before.Workers()) > 0, len(c.Inventory.Workers()) > 0
+	switch {
+	case c.Spec.Spec.ControlPlane.Schedulable != nil || len(c.Before.Hosts) == 0 || had == has:
+	case has && c.Spec.PlanesSchedulable():
+		r.Notef("the control-plane nodes stay schedulable; %s", remedy.Text("to reserve them for the control plane, set spec.controlPlane.schedulable: false"))
+	case !has && !c.Spec.PlanesSchedulable():
+		r.Notef("the control-plane nodes stay unschedulable; %s", remedy.Text("to run workloads on them, set spec.controlPlane.schedulable: true"))
+	}
+}
+
 // noteLeavers names the removed hosts that cannot be cleaned up.
 func (r *Run) noteLeavers() {
 	c := r.Model()

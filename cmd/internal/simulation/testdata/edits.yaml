@@ -24,6 +24,8 @@ withoutEffect:
 - reason: vSphere has no such settings. Released specs have them, so the plan only says that they have no effect.
   fields: ['vsphere\..*Disk\.(iops|throughputMiB)']
 
+keptIfUnset: [spec.controlPlane.schedulable]
+
 files:
   secret: "secret$N"
   text: "text $N\n"
