@@ -14,6 +14,7 @@ import (
 func TestDefaultsLoseNoData(t *testing.T) {
 	newTwoNodeCluster(t).Run(t, []harness.Scenario{
 		{Name: "UnmountedEtcdDiskIsNotRestoredOver", Run: unmountedEtcdDiskIsNotRestoredOver},
+		{Name: "LatestKeepsANewerBackup", Run: latestKeepsANewerBackup},
 		{Name: "MachineWithAVolumeNeedsItsName", Run: machineWithAVolumeNeedsItsName},
 	})
 }
@@ -30,6 +31,17 @@ func unmountedEtcdDiskIsNotRestoredOver(t *testing.T, c *harness.Cluster) {
 	c.Shell(t, truePlane, "test ! -e /var/lib/etcd/member && mount /var/lib/etcd")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.Kubectl(t, "get", "configmap", "after-the-backup")
+	c.AwaitHealthy(t)
+}
+
+func latestKeepsANewerBackup(t *testing.T, c *harness.Cluster) {
+	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0)
+	c.Kubectl(t, "create", "configmap", "only-on-the-host")
+	c.Shell(t, truePlane, "systemctl start etcd-backup.service")
+	c.CLI(t, "etcd", "backups", c.Spec).Exits(t, 0).Says(t, truePlane+":etcd-")
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", "latest", "--yes").Exits(t, 3).Says(t, "has newer data", "--from "+truePlane+":latest", "/backups/etcd-")
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", truePlane+":latest", "--yes").Exits(t, 0)
+	c.Kubectl(t, "get", "configmap", "only-on-the-host")
 	c.AwaitHealthy(t)
 }
 

@@ -14,6 +14,7 @@ import (
 
 // Operator answers questions and remembers what it was shown.
 type Operator struct {
+	Choice int                         // the index of the answer to each choice
 	Answer func(question string) error // nil: yes to all
 
 	mu     sync.Mutex
@@ -40,6 +41,12 @@ func (p *Operator) Confirm(_ context.Context, question string) error {
 
 func (p *Operator) ConfirmName(ctx context.Context, question, _ string) error {
 	return p.Confirm(ctx, question)
+}
+
+// Choose takes the answer with the index Choice.
+func (p *Operator) Choose(_ context.Context, question string, _ []string) (int, error) {
+	p.Asked = append(p.Asked, question)
+	return p.Choice, nil
 }
 
 func (p *Operator) Progress() (event.Sink, func()) { return p, func() {} }

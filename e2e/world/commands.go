@@ -139,7 +139,7 @@ func (c *command) checksums(names []string) {
 func (c *command) listBackups() {
 	for _, name := range c.below(c.args[0]) {
 		if path.Ext(name) == ".db" {
-			c.printf("%s %s", path.Base(name), c.read(name+c.args[1]))
+			c.printf("%s %s\t%d", path.Base(name), strings.TrimSpace(c.read(name+c.args[1])), max(len(c.files[name].text), 1))
 		}
 	}
 }

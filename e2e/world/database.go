@@ -205,7 +205,7 @@ func (m *machine) backUp() {
 	if p := m.running(etcd); p != nil && p.leader != nil {
 		name := backupDir + "/etcd-" + timestamp() + ".db"
 		m.put(name, file{snapshot: p.member.db.clone()})
-		m.write(name+retention.RevisionSuffix, fmt.Sprint(p.member.db.revision))
+		m.write(name+retention.RevisionSuffix, fmt.Sprintf("%x %d\n", p.member.db.id, p.member.db.revision))
 	}
 }
 

@@ -123,3 +123,16 @@ func TestConfirmEndsWhenInterrupted(t *testing.T) {
 		t.Errorf("error %v, want Canceled", err)
 	}
 }
+
+func TestChooseHasNoDefault(t *testing.T) {
+	for answer, want := range map[string]int{"1\n": 0, " 2 \n": 1, "\n": -1, "y\n": -1, "0\n": -1, "3\n": -1} {
+		s, errOut := onTerminal(strings.NewReader(answer))
+		got, err := choose(t.Context(), s, "Which?", []string{"new", "old"})
+		if errors.Is(err, errDeclined) {
+			got = -1
+		}
+		if got != want || errOut.String() != "Which?\n  1. new\n  2. old\nType a number to continue: " {
+			t.Errorf("answer %q to %q: choice %d, error %v", answer, errOut.String(), got, err)
+		}
+	}
+}

@@ -166,13 +166,16 @@ func newPruneCommand(o *clusterOptions) *cobra.Command {
 func listBackups(o *clusterOptions, use string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   use,
-		Short: "List local snapshots and those in the backup bucket",
-		Long: "Lists the local snapshots taken by \"etcd backup\" and by upgrades, newest first, followed by those\n" +
-			"in spec.etcd.backupBucket. Does not connect to hosts." + severalUsage,
+		Short: "List the backups on this machine, in the bucket and on the etcd hosts",
+		Long: "Lists every source for \"etcd restore --from\", with the newest data first: the local snapshots, those\n" +
+			"in spec.etcd.backupBucket, the hosts' automatic backups and, without a quorum, the newest member's\n" +
+			"database. A host that cannot be read causes only a warning." + severalUsage,
 		Example: "  clusterctl etcd backups cluster.yaml -o json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.each(cmd.Context(), args, view.BackupsTable(), func(_ context.Context, s *session) error { return s.showAllBackups() })
+			return o.each(cmd.Context(), args, view.BackupsTable(), func(ctx context.Context, s *session) error {
+				return s.showAllBackups(backups.OnHosts(ctx, s.Session)...)
+			})
 		},
 	}
 	o.addClustersFlag(cmd)
@@ -180,11 +183,15 @@ func listBackups(o *clusterOptions, use string) *cobra.Command {
 	return cmd
 }
 
-// showAllBackups lists the local backups even if the bucket is unreachable. JSON output is either complete or an error.
-func (s *session) showAllBackups() error {
+// showAllBackups lists the local backups even if the bucket is unreachable. JSON output is then an error. It keeps
+// the places apart, so that its first entry is a local file if there is any.
+func (s *session) showAllBackups(onHosts ...backup.Kept) error {
 	kept, err := s.Backups().All()
-	if err != nil && (len(kept) == 0 || s.format == view.JSON) {
+	if kept = append(kept, onHosts...); err != nil && (len(kept) == 0 || s.format == view.JSON) {
 		return err
+	}
+	if s.format != view.JSON {
+		kept = s.Backups().Ranked(kept)
 	}
 	return errors.Join(s.showBackups(kept), err)
 }
@@ -192,7 +199,7 @@ func (s *session) showAllBackups() error {
 func (s *session) showBackups(kept []backup.Kept) error {
 	out := view.Backups{Cluster: s.Spec.Metadata.Name}
 	for _, k := range kept {
-		shown := view.Backup{Path: shorten(k.Path), Bytes: k.Size}
+		shown := view.Backup{Path: shorten(k.Path), Host: k.Host, Bytes: k.Size}
 		if k.Record != nil {
 			shown.Taken, shown.Revision, shown.Kubernetes = k.Record.Taken.UTC(), k.Record.Revision, k.Record.Kubernetes
 		}
@@ -220,7 +227,8 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			"  HOST:latest   the newest automatic snapshot on HOST\n" +
 			"  s3://latest   the newest snapshot in the backup bucket\n" +
 			"  members       the data of the most up-to-date etcd member\n\n" +
-			"The newest snapshot is the one with the highest revision since the last restore.",
+			"The newest snapshot is the one with the highest revision since the last restore. If another source\n" +
+			"has newer data than latest, the command asks which to restore. With --yes, it exits with 3 instead.",
 		Example: "  clusterctl etcd restore cluster.yaml --from latest --verify-only\n  clusterctl etcd restore cluster.yaml --from latest\n" +
 			"  clusterctl etcd restore cluster.yaml --from .clusterctl/dev/backups/etcd-20260102T030405Z.db --yes",
 		Args: cobra.ExactArgs(1),
@@ -230,7 +238,10 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 					return s.prove(cmd.Context(), options.Source)
 				}
 				result, err := restore.Restore(cmd.Context(), s.Session, options)
-				return s.toldAs(fmt.Sprintf("Restored the etcd data of cluster %s from %q, and applied the spec.", s.Spec.Metadata.Name, options.From), result, err)
+				if result == nil {
+					result = &restore.Result{}
+				}
+				return s.toldAs(fmt.Sprintf("Restored the etcd data of cluster %s from %q, and applied the spec.", s.Spec.Metadata.Name, result.From), result.Result, err)
 			})
 		},
 	}

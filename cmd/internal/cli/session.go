@@ -312,6 +312,11 @@ func (o *clusterOptions) ConfirmName(ctx context.Context, question, name string)
 	return confirmName(ctx, o.streams, question, name, o.yes)
 }
 
+// Choose asks for the number of an answer.
+func (o *clusterOptions) Choose(ctx context.Context, question string, answers []string) (int, error) {
+	return choose(ctx, o.streams, question, answers)
+}
+
 // Progress shows events on standard error until stop is called.
 func (o *clusterOptions) Progress() (event.Sink, func()) {
 	to, stop := view.Progress(o.streams.Err, view.IsTerminal(o.streams.Err), o.format)

@@ -15,6 +15,7 @@ type Backups struct {
 // Backup is a snapshot of etcd in a file.
 type Backup struct {
 	Path       string    `json:"path"`
+	Host       string    `json:"host,omitempty"` // the etcd host that has it
 	Bytes      int64     `json:"bytes"`
 	Taken      time.Time `json:"taken,omitzero"`       // omitted where nothing is known but the file
 	Revision   int64     `json:"revision,omitempty"`   // of etcd, that it holds at least
@@ -30,11 +31,14 @@ func (o Output) Backups(b Backups, now time.Time) error {
 	}{schema, b}
 	return o.write(answer, func() string {
 		if len(b.Backups) == 0 {
-			return "Cluster " + oneLine(b.Cluster) + " has no backups on this machine or in a backup bucket.\n"
+			return "Cluster " + oneLine(b.Cluster) + " has no backups on this machine, in a backup bucket or on a reachable host.\n"
 		}
 		var rows [][]string
 		for _, k := range b.Backups {
 			row := []string{humanDate(k.Taken, now), humanSize(k.Bytes), "-", "-", k.Path}
+			if k.Host != "" && !strings.HasPrefix(k.Path, k.Host+":") { // A member's database has no size.
+				row[1], row[4] = "-", k.Path+" ("+k.Host+")"
+			}
 			if k.Revision > 0 {
 				row[2] = fmt.Sprint(k.Revision)
 			}

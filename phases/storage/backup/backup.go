@@ -17,7 +17,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/components/etcd"
-	"clusterctl/components/offsite/retention"
 	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/storage/state"
@@ -194,6 +193,7 @@ func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string,
 // Kept is a backup that a file holds.
 type Kept struct {
 	Path   string
+	Host   string  // that has it; empty on this machine and in the bucket
 	Size   int64   // bytes
 	Record *Record // nil: nothing stands beside it, as with one that etcdctl wrote
 
@@ -256,7 +256,7 @@ func Fetch(ctx context.Context, e *access.Clients, dir *state.Dir, h host.Host, 
 		}
 		name = all[len(all)-1].Name
 	}
-	i := slices.IndexFunc(all, func(b retention.Backup) bool { return b.Name == name })
+	i := slices.IndexFunc(all, func(b hostSnapshot) bool { return b.Name == name })
 	if i < 0 {
 		return "", fmt.Errorf("%s has no backup %q", h.Name(), name)
 	}

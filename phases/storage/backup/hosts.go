@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strconv"
 	"strings"
 
 	"clusterctl/components"
@@ -12,18 +13,27 @@ import (
 	"clusterctl/provision/host"
 )
 
-// listScript prints each snapshot in the directory $1 with the content of its revision file, which has the suffix $2.
+// listScript prints each snapshot in the directory $1 with the content of its revision file, which has the suffix $2, and
+// after a tab its size.
 const listScript = `[ -e "$1" ] || exit 0; cd "$1" || exit 1
-for f in etcd-*.db; do r=; [ ! -e "$f$2" ] || read -r r <"$f$2"; [ ! -e "$f" ] || echo "$f $r"; done`
+for f in etcd-*.db; do r=; [ ! -e "$f$2" ] || read -r r <"$f$2"; [ ! -e "$f" ] || printf '%s %s\t%s\n' "$f" "$r" "$(wc -c <"$f")"; done`
+
+// hostSnapshot is an automatic backup.
+type hostSnapshot struct {
+	retention.Backup
+	size int64 // bytes
+}
 
 // snapshotsOn returns a host's automatic backups. The backup script ensures that the last one has the newest data.
-func snapshotsOn(ctx context.Context, h host.Host) ([]retention.Backup, error) {
+func snapshotsOn(ctx context.Context, h host.Host) ([]hostSnapshot, error) {
 	listing, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", listScript, "backups", etcd.BackupDir, retention.RevisionSuffix}, Root: true})
-	var out []retention.Backup
+	var out []hostSnapshot
 	for line := range strings.Lines(string(listing.Stdout)) {
-		name, revision, _ := strings.Cut(line, " ")
+		entry, bytes, _ := strings.Cut(line, "\t")
+		name, revision, _ := strings.Cut(entry, " ")
 		if b, ok := retention.ParseSnapshot(name, revision); ok {
-			out = append(out, b)
+			size, _ := strconv.ParseInt(strings.TrimSpace(bytes), 10, 64) // It is only shown.
+			out = append(out, hostSnapshot{b, size})
 		}
 	}
 	return out, err

@@ -27,6 +27,26 @@ type Source struct {
 	Unread           error  // why the source could not be inspected; nil if it was
 }
 
+// String names the source, with the time and the revision of its data if they are known.
+func (s Source) String() string {
+	var facts []string
+	if s.From != Members && !s.Taken.IsZero() {
+		facts = append(facts, "taken "+s.Taken.UTC().Format(time.DateTime)+" UTC")
+	}
+	if s.Revision > 0 && s.Revision != unreadRevision {
+		facts = append(facts, fmt.Sprint("revision ", s.Revision))
+	}
+	return strings.TrimSuffix(s.Name+" ("+strings.Join(facts, ", ")+")", " ()")
+}
+
+// Describe is Source.String for a backup on this machine.
+func Describe(k Kept) string {
+	if k.Record == nil {
+		return k.Path
+	}
+	return Source{Backup: k.ranking()}.String()
+}
+
 // Sources are ranked, the newest data first.
 type Sources []Source
 
@@ -101,8 +121,17 @@ func (s Sources) Unread() string {
 	return "these sources could not be read, and may have newer data: " + strings.Join(parts, ", ")
 }
 
-// Newer describes the source with newer data than the backup that --from has selected. It is empty if none is known.
+// Newer is NewerThan with the command that restores that source.
 func (s Sources) Newer(specPath, from string, chosen Kept) string {
+	newer := s.NewerThan(from, chosen)
+	if newer == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s; %s", newer, remedy.Textf("to keep that data: %s", cluster.RestoreCommand(specPath, s.From())))
+}
+
+// NewerThan describes the first source if it has newer data than the backup that --from has selected. Otherwise, it is empty.
+func (s Sources) NewerThan(from string, chosen Kept) string {
 	if s.From() == "" || s.From() == from {
 		return ""
 	}
@@ -124,7 +153,7 @@ func (s Sources) Newer(specPath, from string, chosen Kept) string {
 	if best.Unread != nil {
 		has = "may have"
 	}
-	return fmt.Sprintf("%s %s newer data%s; %s", best.Name, has, detail, remedy.Textf("to keep that data: %s", cluster.RestoreCommand(specPath, best.From)))
+	return fmt.Sprintf("%s %s newer data%s", best.Name, has, detail)
 }
 
 // dataHosts returns the hosts that may have etcd data, including those that have left the spec.
@@ -174,7 +203,7 @@ func sourcesOn(ctx context.Context, e *access.Clients, member inventory.Host, wi
 		if !snapshotDamaged(ctx, h, b.Name) {
 			from := member.Name + ":" + latestOr(i == len(all)-1, b.Name)
 			b.Name = "a backup on " + member.Name
-			out = append(out, Source{Backup: b, From: from})
+			out = append(out, Source{Backup: b.Backup, From: from})
 			break
 		}
 	}

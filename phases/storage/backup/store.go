@@ -92,14 +92,18 @@ func (s Store) owner() (owner, error) {
 // All returns those of this machine, and those that were copied, each the newest first.
 func (s Store) All() (out []Kept, err error) {
 	defer func() { warnUnreadable(s.State, out) }()
-	id, _, _ := s.State.Identity() // The list needs neither a state nor the key that decrypts it.
-	of := owner{uid: id.ClusterUID, name: s.Spec.Metadata.Name, history: id.EtcdClusterID}
 	local, err := List(s.State)
-	if out = reorder(local, of); err != nil || s.Copies == nil {
+	if out = s.Ranked(local); err != nil || s.Copies == nil {
 		return out, err
 	}
 	copied, err := CopiesIn(s.Copies)
-	return append(out, reorder(copied, of)...), err
+	return append(out, s.Ranked(copied)...), err
+}
+
+// Ranked sorts the cluster's backups in place, with the newest data first.
+func (s Store) Ranked(kept []Kept) []Kept {
+	id, _, _ := s.State.Identity() // The list needs neither a state nor the key that decrypts it.
+	return reorder(kept, owner{uid: id.ClusterUID, name: s.Spec.Metadata.Name, history: id.EtcdClusterID})
 }
 
 // s3 begins the names of copies, as Backups returns them.
@@ -127,6 +131,11 @@ func (s Store) Locate(from string) (string, error) {
 	return BringBack(s.Copies, name, s.State)
 }
 
+// NoneError reports that this machine or the bucket has no backup of the cluster.
+type NoneError struct{ error }
+
+func (e *NoneError) Unwrap() error { return e.error }
+
 // newest returns the path of the cluster's backup with the newest data in a place.
 func (s Store) newest(place string, rank func(owner) ([]Kept, error)) (string, error) {
 	of, err := s.owner()
@@ -138,7 +147,7 @@ func (s Store) newest(place string, rank func(owner) ([]Kept, error)) (string, e
 		return "", err
 	}
 	if len(ranked) == 0 {
-		return "", remedy.Refuse("there is no backup of this cluster in %s; %s", place, remedy.Text("specify a snapshot file: --from FILE"))
+		return "", &NoneError{remedy.Refuse("there is no backup of this cluster in %s; %s", place, remedy.Text("specify a snapshot file: --from FILE"))}
 	}
 	warn(s.State, passedOver(ranked))
 	return ranked[0].Path, nil

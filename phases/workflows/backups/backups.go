@@ -95,6 +95,22 @@ func hostsWithData(ctx context.Context, s session.Session) (inventory.Inventory,
 	return last, nil
 }
 
+// OnHosts returns the backups on the etcd hosts of the last run. It only warns if it cannot read them, because the other
+// backups are listed without the cluster's keys.
+func OnHosts(ctx context.Context, s session.Session) (out []backup.Kept) {
+	inv, found, err := s.LastHosts(ctx)
+	if err == nil && found {
+		err = run.ConnectTo(ctx, s, run.Intent{}, inv, func(r *run.Run) error {
+			out = r.Backups().OnHosts(ctx, r.Env.Clients)
+			return nil
+		})
+	}
+	if err != nil {
+		s.Warnf("backup", "cannot list the backups on the etcd hosts (%s)", remedy.Headline(err.Error()))
+	}
+	return out
+}
+
 // Prune applies the retention policy to the state directory and the bucket. Backups younger than keep stay.
 func Prune(s session.Session, keep time.Duration) error {
 	if _, err := s.Keys(); err != nil {

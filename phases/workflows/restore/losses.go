@@ -20,8 +20,7 @@ import (
 )
 
 // describeRisks adds to the plan which data the restore may lose.
-func describeRisks(ctx context.Context, r *run.Run, kept backup.Kept, options Options) {
-	sources := r.Backups().Sources(ctx, r.Env.Clients)
+func describeRisks(ctx context.Context, r *run.Run, sources backup.Sources, kept backup.Kept, options Options) {
 	r.Findings = append(r.Findings, backup.UnreadFindings(sources.Unread())...)
 	if options.From == backup.Members {
 		r.Notef("a member's database can lack the writes of about the last 100 ms before etcd was killed; only etcd's log has them, and the restore does not replay it; %s",

@@ -28,30 +28,67 @@ type Options struct {
 	KeepVersion bool // the backup may be of an earlier minor version than the spec
 }
 
+// Result is how a restore has ended.
+type Result struct {
+	*run.Result
+	From string // the source, which the operator may have chosen for --from latest
+}
+
 // Restore gives the etcd hosts of the spec the data of a backup, in two runs. The first run follows the runbook
 // phases.Restore: it stops the control plane, replaces the data, and starts the control plane again. The second run applies
 // the spec to the restored cluster, and prompts only for an impact that
 // the first plan lacked. If the spec has the backup's earlier minor version, the cluster
 // is downgraded to it. The same command continues an interrupted restore.
-func Restore(ctx context.Context, s session.Session, options Options) (*run.Result, error) {
+func Restore(ctx context.Context, s session.Session, options Options) (*Result, error) {
 	if err := cmp.Or(s.RequireOwnEtcd(), s.Deadline.Check("the restore")); err != nil {
 		return nil, err
 	}
 	s.Deadline = engine.Deadline{} // The cluster is down until the restore has finished.
-	from, release, err := backups.Locate(s, options.Source)
+	first, release, err := prepare(ctx, s, options)
+	if other, chosen := errors.AsType[*otherSource](err); chosen {
+		release()
+		options.From = other.from
+		first, release, err = prepare(ctx, s, options)
+	}
 	defer release()
 	if err != nil {
 		return nil, err
 	}
+	defer first.Close()
+	result, err := execute(ctx, s, first)
+	if result == nil {
+		return nil, err
+	}
+	return &Result{result, options.From}, err
+}
+
+// prepare gets the backup and plans the first run. The caller must call release even after an error.
+func prepare(ctx context.Context, s session.Session, options Options) (first *run.Run, release func(), err error) {
+	from, release, err := backups.Locate(s, options.Source)
+	if _, none := errors.AsType[*backup.NoneError](err); none && options.From == backup.Latest {
+		err = chooseRemote(ctx, s, options, err)
+	}
+	if err != nil {
+		return nil, release, err
+	}
 	kept, err := backups.Fetch(ctx, s, run.Intent{Command: command.Restore}, from)
 	if err != nil {
-		return nil, err
+		return nil, release, err
 	}
-	first, err := planData(ctx, s, kept, options)
-	if err != nil {
-		return nil, err
+	if first, err = planData(ctx, s, kept, options); err != nil {
+		return nil, release, err
 	}
-	defer first.Close()
+	sources := first.Backups().Sources(ctx, first.Env.Clients)
+	if err := chooseNewer(ctx, first, sources, kept, options); err != nil {
+		first.Close()
+		return nil, release, err
+	}
+	describeRisks(ctx, first, sources, kept, options)
+	return first, release, nil
+}
+
+// execute applies the first run, and then plans and applies the second.
+func execute(ctx context.Context, s session.Session, first *run.Run) (*run.Result, error) {
 	s.Spec = first.Spec // It has the running version if the spec's upgrade stays pending.
 	second, before := specIntent(first), listObjects(ctx, s, first.Isolated)
 	first.Intent.Outlook = &run.Outlook{Last: &second}
@@ -97,7 +134,6 @@ func planData(ctx context.Context, s session.Session, kept backup.Kept, options 
 		r.Close()
 		return nil, err
 	}
-	describeRisks(ctx, r, kept, options)
 	return r, nil
 }
 

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -19,9 +20,14 @@ type Operator interface {
 	Confirm(ctx context.Context, question string) error
 	// ConfirmName is Confirm for a change that cannot be undone. The answer must be the cluster's name.
 	ConfirmName(ctx context.Context, question, name string) error
+	// Choose returns the index of the chosen answer, or ErrCannotAsk. There is no default.
+	Choose(ctx context.Context, question string, answers []string) (int, error)
 	// Progress shows events until stop is called. It is safe to call stop more than once.
 	Progress() (to event.Sink, stop func())
 }
+
+// ErrCannotAsk reports that no operator can answer a question.
+var ErrCannotAsk = errors.New("no terminal is available")
 
 // Screen shows the progress of a command. Emit is safe for concurrent use, but not during Aside.
 type Screen struct {
