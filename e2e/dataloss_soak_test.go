@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 func TestDefaultsLoseNoData(t *testing.T) {
 	newTwoNodeCluster(t).Run(t, []harness.Scenario{
 		{Name: "UnmountedEtcdDiskIsNotRestoredOver", Run: unmountedEtcdDiskIsNotRestoredOver},
+		{Name: "CoveredEtcdDataIsNotRestoredOver", Run: coveredEtcdDataIsNotRestoredOver},
 		{Name: "LatestKeepsANewerBackup", Run: latestKeepsANewerBackup},
 		{Name: "MachineWithAVolumeNeedsItsName", Run: machineWithAVolumeNeedsItsName},
 	})
@@ -31,6 +33,32 @@ func unmountedEtcdDiskIsNotRestoredOver(t *testing.T, c *harness.Cluster) {
 	c.Shell(t, truePlane, "test ! -e /var/lib/etcd/member && mount /var/lib/etcd")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.Kubectl(t, "get", "configmap", "after-the-backup")
+	c.AwaitHealthy(t)
+}
+
+func coveredEtcdDataIsNotRestoredOver(t *testing.T, c *harness.Cluster) {
+	const advice = "unmount /var/lib/etcd"
+	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0)
+	c.Kubectl(t, "create", "configmap", "under-the-mount")
+	c.Shell(t, truePlane, "mount -t tmpfs new /var/lib/etcd")
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", "latest", "--yes").Exits(t, 1).Says(t, advice)
+	c.Shell(t, truePlane, "systemctl stop etcd && systemctl start --no-block etcd")
+	report := harness.Decode[struct {
+		NextSteps []struct {
+			Action       string
+			DiscardsData bool
+		}
+	}](t, c.CLI(t, "doctor", c.Spec, "-o", "json").Exits(t, 1))
+	for i, step := range report.NextSteps {
+		if step.DiscardsData || i == 0 && !strings.HasPrefix(step.Action, advice) {
+			t.Errorf("step %d: %s", i+1, step.Action)
+		}
+	}
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", "latest", "--yes").Exits(t, 1).Says(t, advice)
+	c.CLI(t, "replace", c.Spec, truePlane, "--force", "--yes").Says(t, advice)
+	c.Shell(t, truePlane, "umount /var/lib/etcd")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.Kubectl(t, "get", "configmap", "under-the-mount")
 	c.AwaitHealthy(t)
 }
 

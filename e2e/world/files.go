@@ -20,6 +20,7 @@ const (
 	etcdDir    = "/var/lib/etcd"
 	memberDir  = etcdDir + "/member"
 	backupDir  = etcdDir + "/backups"
+	coveredDir = "/covered" // has the content of etcdDir while a mount covers it
 	databaseAt = "/snap/db" // in a member's directory
 )
 

@@ -69,6 +69,9 @@ func (c *command) probe() {
 	if config := c.read("/etc/kubernetes/kubelet-config.yaml"); config != "" && c.files[unitDir+apiServer] != nil {
 		c.printf("@\tcontrol-plane-taints\n%d", strings.Count(config, "key: node-role.kubernetes.io/control-plane\n"))
 	}
+	if covered := c.files[coveredDir+"/member"+databaseAt]; covered != nil {
+		c.printf("@\tcovered\n%d %s", covered.written.Unix(), etcdDir)
+	}
 	c.section("unmounted") // Nothing mounts the entries of a simulated fstab.
 	for line := range strings.Lines(c.read("/etc/fstab")) {
 		if entry := strings.Fields(line); len(entry) > 2 && entry[2] != "swap" && !strings.HasPrefix(line, "#") {

@@ -104,6 +104,20 @@ func (w *World) FailPods(name string, fail bool) {
 	w.byName[name].podsFail = fail
 }
 
+// CoverEtcd mounts an empty disk over etcd's directory, or unmounts it, and reboots the machine.
+func (w *World) CoverEtcd(name string, cover bool) {
+	defer w.enter()()
+	m := w.byName[name]
+	if m.halt(); cover {
+		m.rename(etcdDir, coveredDir)
+	} else {
+		m.removeTree(etcdDir)
+		m.rename(coveredDir, etcdDir)
+	}
+	m.boot()
+	w.settle()
+}
+
 // cpuTime is that of the whole process. On one CPU, nothing else runs while the lock is held.
 func cpuTime() time.Duration {
 	var now unix.Timespec

@@ -42,7 +42,7 @@ func ownedReasons() []ownedReason {
 		{"privileged pods are controlled by spec.kubernetes.podSecurity", []string{"allow-privileged"}},
 		{"etcd membership and storage are configured in spec.etcd", []string{
 			"etcd-prefix", "etcd-servers", "etcd-servers-overrides", "storage-backend", "discovery*", "initial-cluster*", "force-new-cluster"}},
-		{"the path is fixed, but you can mount another disk there", []string{"audit-log-path", "data-dir", "wal-dir"}},
+		{"the path is fixed, but you can mount another disk there after you have copied the data to it", []string{"audit-log-path", "data-dir", "wal-dir"}},
 		{"a different configuration file would override the managed settings", []string{"config", "config-file"}},
 		{"only one instance of the component may be active at a time", []string{"leader-elect"}},
 		{"the value is derived from spec.network", []string{"allocate-node-cidrs"}},

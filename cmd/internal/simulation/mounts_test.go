@@ -18,8 +18,8 @@ func (s *site) bootWithoutEtcdDisk(name string) {
 	s.Pass(2 * time.Minute)
 }
 
-// requireMountFirst requires that doctor's first step mounts the disk, and that no step discards data.
-func (s *site) requireMountFirst() {
+// requireFirstStep requires doctor's first step, and that no step discards data.
+func (s *site) requireFirstStep(action string) {
 	s.t.Helper()
 	var report struct {
 		NextSteps []struct {
@@ -28,7 +28,7 @@ func (s *site) requireMountFirst() {
 		}
 	}
 	must(s.t, json.Unmarshal([]byte(s.exits(1, "doctor -o json").Stdout), &report))
-	if len(report.NextSteps) == 0 || report.NextSteps[0].Action != mountAdvice {
+	if len(report.NextSteps) == 0 || report.NextSteps[0].Action != action {
 		s.t.Errorf("steps %+v", report.NextSteps)
 	}
 	for _, step := range report.NextSteps {
@@ -44,7 +44,7 @@ func TestUnmountedDiskOfTheOnlyMemberIsNotRestoredOver(t *testing.T) {
 		s.reach("cp-1 w-1")
 		s.exits(0, "etcd backup")
 		s.bootWithoutEtcdDisk("cp-1")
-		s.requireMountFirst()
+		s.requireFirstStep(mountAdvice)
 		changes := s.record("etcd")
 		requireUnsaid(t, s.exits(1, "up --yes", mountAdvice), "restore a backup")
 		s.exits(1, "etcd restore --from latest --yes", mountAdvice)
@@ -60,7 +60,7 @@ func TestUnmountedDiskOfAMemberIsNotReplaced(t *testing.T) {
 	scenario(t, func(_ *testing.T, s *site) {
 		s.reach("cp-1 cp-2 cp-3")
 		s.bootWithoutEtcdDisk("cp-2")
-		s.requireMountFirst()
+		s.requireFirstStep(mountAdvice)
 		s.exits(1, "replace SPEC cp-2 --yes", mountAdvice)
 		s.Write("cp-2", "/etc/fstab", "", 0o644)
 		s.exits(0, "replace SPEC cp-2 --yes")
@@ -82,5 +82,45 @@ func TestMissingMountStopsOnlyWhatItEndangers(t *testing.T) {
 		s.Write("cp-1", "/etc/fstab", entry, 0o644)
 		s.exits(0, "up --yes", "mounting it would hide the current data", "stop etcd.service, move its data to the disk, and mount the disk at /var/lib")
 		s.exits(1, "etcd restore --from latest --yes", `the "mounts" check failed on cp-1`)
+	})
+}
+
+const unmountAdvice = "unmount /var/lib/etcd, and disable any /etc/fstab entry or mount unit for it; to use that disk, stop etcd.service and copy the data there before you mount it again; if the covered data is obsolete, move it away instead"
+
+func TestCoveredDataOfTheOnlyMemberIsNotRestoredOver(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.more = "host: {ignorePreflight: [mounts]},"
+		s.reach("cp-1 w-1")
+		s.exits(0, "etcd backup")
+		s.backUpNewerDataOnHost()
+		s.CoverEtcd("cp-1", true)
+		s.Pass(2 * time.Minute)
+		s.requireFirstStep(unmountAdvice)
+		changes := s.record("etcd")
+		requireUnsaid(t, s.exits(1, "up --yes", unmountAdvice), "restore a backup")
+		s.exits(1, "etcd restore --from latest --yes", "the mount at /var/lib/etcd covers etcd's data", unmountAdvice)
+		s.layOut("cp-2 w-1")
+		s.exits(1, "etcd restore --from latest --yes", unmountAdvice)
+		s.layOut("cp-1 w-1")
+		if len(*changes) > 0 {
+			t.Errorf("changes: %s", strings.Join(*changes, "\n"))
+		}
+		s.CoverEtcd("cp-1", false)
+		s.exits(0, "up --yes")
+		s.requireNewerData(true)
+	})
+}
+
+func TestCoveredDataOfAMemberIsNotReplaced(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach("cp-1 cp-2 cp-3")
+		s.CoverEtcd("cp-2", true)
+		s.Pass(2 * time.Minute)
+		s.requireFirstStep(unmountAdvice)
+		s.exits(1, "replace SPEC cp-2 --yes", unmountAdvice)
+		s.exits(1, "replace SPEC cp-2 --yes --force", unmountAdvice)
+		s.CoverEtcd("cp-2", false)
+		s.exits(0, "up --yes")
+		s.requireMembers("cp-1 cp-2 cp-3")
 	})
 }

@@ -3,13 +3,14 @@ package preflight
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"clusterctl/components"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/remedy"
 )
 
-// MountsCheck finds data that is not visible, because its file system is not mounted.
+// MountsCheck finds data that is not visible, because its file system is not mounted or another one covers it.
 const MountsCheck = "mounts"
 
 // dataDir is a directory whose content a missing mount hides.
@@ -62,4 +63,23 @@ func mounts(m machine) (out []Finding) {
 		out = append(out, f.With(&remedy.Repair{Action: action}))
 	}
 	return out
+}
+
+func coveringMount(m machine) []Finding {
+	if !m.member() {
+		return nil
+	}
+	return Covered(m.host.Name, m.report.CoveringMount)
+}
+
+// Covered returns the finding for a mount over a host's etcd data, if there is one. It stops every run, because a restore
+// or a new member would supersede data that was never lost.
+func Covered(host string, cover observe.CoveringMount) []Finding {
+	if cover.Point == "" {
+		return nil
+	}
+	f := Finding{Host: host, Check: MountsCheck, Severity: SeverityError, Damage: true, Unwaivable: true,
+		Message: fmt.Sprintf("the mount at %s covers etcd's data, which was last written on %s UTC", cover.Point, cover.Written.Format(time.DateTime))}
+	return []Finding{f.With(&remedy.Repair{Action: remedy.Textf(
+		"unmount %s, and disable any /etc/fstab entry or mount unit for it; to use that disk, stop etcd.service and copy the data there before you mount it again; if the covered data is obsolete, move it away instead", cover.Point)})}
 }

@@ -143,7 +143,7 @@ func Checks() []Check {
 		{"swap", perHost(swap)},
 		{"memory", perHost(memory)},
 		{"cpus", perHost(cpus)},
-		{MountsCheck, perHost(mounts)},
+		{MountsCheck, perHost(func(m machine) []Finding { return append(coveringMount(m), mounts(m)...) })},
 		{"disk", perHost(disk)},
 		{"disk-speed", perHost(diskSpeed)},
 		{"noexec", perHost(noexec)},

@@ -72,7 +72,7 @@ func (c *Model) count() (n census) {
 		case c.Etcd.Members != nil && !entry.Voter, s.Condition == Down, s.Condition == NotCreated:
 		case s.Condition.Unreachable():
 			n.unknown++
-		case s.Condition == Stopped, s.EtcdHidden: // Hidden data returns when its disk is mounted.
+		case s.Condition == Stopped, s.EtcdHidden: // Hidden data returns when the mounts are corrected.
 			n.intact, n.stopped = n.intact+1, n.stopped+1
 		case s.EtcdData != NoData:
 			n.intact++

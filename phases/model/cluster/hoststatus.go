@@ -24,7 +24,7 @@ type HostStatus struct {
 
 	NodeSince time.Time // when NodeReady last changed
 
-	EtcdHidden     bool // the file system for etcd's data is not mounted
+	EtcdHidden     bool // the file system for etcd's data is not mounted, or another one covers the data
 	OtherEtcd      bool // see Model.HasOtherEtcd
 	Superseded     bool // the host was removed or leaves, and has the data of an etcd cluster that a restore has replaced
 	OnTrial        bool // see Model.OnTrial

@@ -62,7 +62,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 	for _, name := range slices.Sorted(maps.Keys(snapshot.Reports)) {
 		r := snapshot.Reports[name]
 		c.Hosts[name] = HostStatus{Condition: Healthy, Facts: new(r.Facts()), Hostname: r.Hostname, Pinning: r.Pinning, OnTrial: r.Trial.State == resource.TrialPending,
-			EtcdHidden: r.MissingMounts.Hiding(components.EtcdMemberDir) != ""}
+			EtcdHidden: r.HidesEtcd()}
 		c.Running[name], c.Emulating[name] = r.Running, r.Emulating
 		c.Live = LiveSettings{
 			ServiceCIDR: cmp.Or(r.Services, c.Live.ServiceCIDR), PodCIDR: cmp.Or(r.Pods, c.Live.PodCIDR), NodeMask: max(r.NodeMask, c.Live.NodeMask),

@@ -3,7 +3,9 @@ package observe
 import (
 	"cmp"
 	"strings"
+	"time"
 
+	"clusterctl/components"
 	"clusterctl/components/linux"
 )
 
@@ -42,4 +44,23 @@ func (m MissingMounts) Hiding(dir string) string {
 		}
 	}
 	return ""
+}
+
+// CoveringMount is a mount under which a host has newer etcd data than is visible. The zero value means that there is none.
+type CoveringMount struct {
+	Point   string
+	Written time.Time // of the covered data
+}
+
+func (r raw) coveringMount() CoveringMount {
+	seconds, point, found := strings.Cut(r.section("covered"), " ")
+	if !found {
+		return CoveringMount{}
+	}
+	return CoveringMount{point, time.Unix(number(seconds), 0).UTC()}
+}
+
+// HidesEtcd reports whether a missing or a covering mount keeps etcd's data out of sight.
+func (r Report) HidesEtcd() bool {
+	return r.CoveringMount.Point != "" || r.MissingMounts.Hiding(components.EtcdMemberDir) != ""
 }

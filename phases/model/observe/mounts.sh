@@ -43,3 +43,29 @@ missing_mounts() {
     printf '%s\t%s\n' "$data" "$(readlink -m "$data")"
   done
 }
+
+# uncover unmounts the file systems on the way to the directory $1, until it finds a file that matches $2 and is newer than
+# any visible one. It prints that file's time and the last mount point. It must run in a private mount namespace.
+# shellcheck disable=SC2016
+uncover='written() { stat -c %Y "$1"/$2 2>/dev/null | sort -n | tail -n 1; }
+visible=$(written "$@") point=$(readlink -m "$1")
+while [ "$point" ]; do
+  umount -cinl "$point" 2>/dev/null || { point=${point%/*}; continue; }
+  hidden=$(written "$@")
+  [ "${hidden:-0}" -le "${visible:-0}" ] || { echo "$hidden $point"; break; }
+done'
+
+# covering_mounts prints the mounts under which the etcd member directory $1 has newer data than is visible.
+covering_mounts() {
+  section covered
+  unshare --mount --propagation private sh -c "$uncover" uncover "$1/snap" db 2>/dev/null
+  unshare --mount --propagation private sh -c "$uncover" uncover "$1/wal" '*.wal' 2>/dev/null
+}
+
+# covered_etcd_data skips a member that runs and whose data is visible.
+covered_etcd_data() {
+  [ -e /etc/systemd/system/etcd.service ] || return 0
+  set -- /var/lib/etcd/member/wal/*.wal
+  [ -e "$1" ] && [ -e /var/lib/etcd/member/snap/db ] && [ -h /run/systemd/units/invocation:etcd.service ] && return 0
+  covering_mounts /var/lib/etcd/member
+}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"clusterctl/e2e/testenv"
 )
 
 func TestScriptFindsDeclaredMountsThatAreMissing(t *testing.T) {
@@ -68,6 +70,38 @@ func TestScriptRecordsOnlyUndeclaredMounts(t *testing.T) {
 		script := strings.NewReplacer("/etc/fstab", fstab, "/etc/systemd", "/nonexistent").Replace(mountsScript)
 		if got, err := exec.Command("sh", "-c", script+"undeclared_mounts / /proc/1 /proc/2").Output(); err != nil || string(got) != want {
 			t.Errorf("with %q: got %q and error %v, want %q", text, got, err, want)
+		}
+	}
+}
+
+func TestScriptFindsEtcdDataUnderAMount(t *testing.T) {
+	testenv.UserNamespaces(t)
+	const helpers = `section() { printf '@\t%s\n' "$1"; }
+data() { mkdir -p lib/etcd/member/snap lib/etcd/member/wal && touch -d "@$1" lib/etcd/member/snap/db lib/etcd/member/wal/0.wal; }
+disk() { mkdir -p "$1" && mount -t tmpfs disk "$1"; }
+`
+	for name, tt := range map[string]struct{ setup, point string }{
+		"an empty disk over the data": {"data 100; disk lib/etcd", "lib/etcd"},
+		"over etcd's own disk":        {"disk lib/etcd; data 100; disk lib/etcd", "lib/etcd"},
+		"over a parent":               {"disk lib/etcd; data 100; disk lib", "lib"},
+		"over the log":                {"data 100; disk lib/etcd/member/wal", "lib/etcd/member/wal"},
+		"an older copy on top":        {"data 100; disk lib/etcd; data 50", "lib/etcd"},
+		"a copy on top":               {"data 100; disk lib/etcd; data 100", ""},
+		"an old copy below":           {"data 50; disk lib/etcd; data 100", ""},
+		"a new disk over nothing":     {"disk lib/etcd", ""},
+		"no disk":                     {"data 100", ""},
+	} {
+		dir, err := filepath.EvalSymlinks(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		cmd := exec.CommandContext(t.Context(), "unshare", "--map-root-user", "--mount", "--propagation", "private", "sh", "-c", mountsScript+helpers+
+			`mount --make-rshared / && `+tt.setup+`; before=$(cat /proc/self/mountinfo); covering_mounts "$PWD/lib/etcd/member"; [ "$before" = "$(cat /proc/self/mountinfo)" ]`)
+		cmd.Dir, cmd.Stderr = dir, t.Output()
+		out, err := cmd.Output()
+		got := parse(string(out)).coveringMount()
+		if err != nil || strings.TrimPrefix(got.Point, dir+"/") != tt.point || tt.point != "" && got.Written.Unix() != 100 {
+			t.Errorf("%s: found %+v, want %q; error %v", name, got, tt.point, err)
 		}
 	}
 }

@@ -31,6 +31,7 @@ type Report struct {
 	DNSPods map[string][]string `json:"-"` // the name servers of each pod of cluster DNS
 
 	MissingMounts MissingMounts `json:",omitzero"`
+	CoveringMount CoveringMount `json:",omitzero"`
 
 	Schedulable *bool `json:",omitempty"` // the kubelet is configured without the control-plane taint; nil on other hosts
 
@@ -149,7 +150,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.AppArmor, rep.FirewalldPolicies = r.first("/sys/module/apparmor/parameters/enabled") == "Y", r.section("firewalld") == "policies"
 	rep.FirewalldZones = firewalldZones(r.sections["firewalld-zones"])
 	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
-	rep.MissingMounts = r.missingMounts()
+	rep.MissingMounts, rep.CoveringMount = r.missingMounts(), r.coveringMount()
 	if count := r.section("control-plane-taints"); count != "" {
 		rep.Schedulable = new(count == "0")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
+	"clusterctl/phases/checks/preflight"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
@@ -133,6 +134,9 @@ func planData(ctx context.Context, s session.Session, kept backup.Kept, options 
 	if err := cmp.Or(checkVersion(r, kept, options), authenticateState(r)); err != nil {
 		r.Close()
 		return nil, err
+	}
+	for _, l := range r.Model().Leaving { // The host checks cover only the hosts of the spec.
+		r.Findings = append(r.Findings, preflight.Covered(l.Host.Name, r.Observed.Reports[l.Host.Name].CoveringMount)...)
 	}
 	return r, nil
 }
