@@ -46,6 +46,7 @@ func TestSurge(t *testing.T) {
 	c.Run(t, []harness.Scenario{
 		{Name: "RebootFailsNoRequest", Run: rebootFailsNoRequest},
 		{Name: "KilledDrainIsSettled", Run: killedDrainIsSettled},
+		{Name: "SignalReturnsThePod", Run: signalReturnsThePod},
 		{Name: "MissingImageStopsTheRun", Run: missingImageStopsTheRun},
 		{Name: "OwnersKeepTheirPods", Run: ownersKeepTheirPods},
 		{Name: "DrainFollowsTheStrategy", Run: drainFollowsTheStrategy},
@@ -107,19 +108,38 @@ func rebootFailsNoRequest(t *testing.T, c *harness.Cluster) {
 	}
 }
 
+const detachedSelector = "pod-template-hash=clusterctl-detached"
+
+// interruptDrain sends a signal to a reboot while the replacement of http-0 starts.
+func interruptDrain(t *testing.T, c *harness.Cluster, signal syscall.Signal) harness.Result {
+	t.Helper()
+	node := serviceNode(t, c, "http-0")
+	run := harness.Command{Args: []string{"reboot", c.Spec, "--yes", node}, Env: c.Env}.Start(t)
+	harness.Eventually(t, time.Minute, "a detached pod", func(context.Context) error {
+		if c.Kubectl(t, "get", "pods", "--selector", "app=http-0,"+detachedSelector, "--output", "name") == "" {
+			return fmt.Errorf("the drain of %s has detached no pod", node)
+		}
+		return nil
+	})
+	run.Signal(t, signal)
+	return run.Wait(t)
+}
+
+func signalReturnsThePod(t *testing.T, c *harness.Cluster) {
+	withoutOutage(t, c, func() {
+		interruptDrain(t, c, syscall.SIGINT).Says(t, "no longer runs in addition")
+		if left := c.Kubectl(t, "get", "pods", "--selector", detachedSelector, "--output", "name"); left != "" {
+			t.Errorf("the run has left %s", left)
+		}
+		c.CLI(t, "reboot", c.Spec, "--yes", serviceNode(t, c, "http-0")).Exits(t, 0)
+	})
+}
+
 func killedDrainIsSettled(t *testing.T, c *harness.Cluster) {
 	withoutOutage(t, c, func() {
-		node := serviceNode(t, c, "http-0")
-		run := harness.Command{Args: []string{"reboot", c.Spec, "--yes", node}, Env: c.Env}.Start(t)
-		harness.Eventually(t, time.Minute, "a detached pod", func(context.Context) error {
-			if c.Kubectl(t, "get", "pods", "--selector", "app=http-0,pod-template-hash=clusterctl-detached", "--output", "name") == "" {
-				return fmt.Errorf("the drain of %s has detached no pod", node)
-			}
-			return nil
-		})
-		run.Signal(t, syscall.SIGKILL)
-		run.Wait(t)
-		c.CLI(t, "status", c.Spec).Says(t, "runs in addition to the replicas of Deployment http-0")
+		interruptDrain(t, c, syscall.SIGKILL)
+		c.CLI(t, "status", c.Spec).Exits(t, 1).Says(t, "runs in addition to the replicas of Deployment http-0")
+		c.CLI(t, "up", c.Spec, "--yes", "--allow", "none").Exits(t, 3)
 		c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	})
 	c.CLI(t, "reboot", c.Spec, "--yes", "--start-over", serviceNode(t, c, "http-0")).Exits(t, 0)
@@ -225,10 +245,13 @@ func drainFollowsTheStrategy(t *testing.T, c *harness.Cluster) {
 
 func podsWithoutASurgeAreEvicted(t *testing.T, c *harness.Cluster) {
 	node := serviceNode(t, c, "http-0")
-	c.Kubectl(t, "patch", "deployment/http-0", "--patch", `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`)
 	c.Kubectl(t, "create", "quota", "pods", "--hard", fmt.Sprint("pods=", int(surgeServices)))
 	defer c.Kubectl(t, "delete", "quota", "pods")
 	c.Kubectl(t, "wait", "quota/pods", fmt.Sprint("--for=jsonpath={.status.used.pods}=", int(surgeServices)))
+	withoutOutage(t, c, func() {
+		c.CLI(t, "reboot", c.Spec, "--yes", "--allow", "drains,restarts", node).Exits(t, 1).Says(t, "--allow excludes downtime", "exceeds a ResourceQuota")
+	})
+	c.Kubectl(t, "patch", "deployment/http-0", "--patch", `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`)
 	c.CLI(t, "reboot", c.Spec, "--yes", node).Exits(t, 0).Says(t, "allows no extra pod, so they will be down during the drain: Deployment default/http-0")
 	awaitServices(t, c)
 }

@@ -71,6 +71,9 @@ const (
 // surge returns the time limits for the replacements of a node's pods.
 func (e *Env) surge(node string) *drain.Surge {
 	c, s := e.Cluster, drain.SurgeOf(e.Cluster.Spec)
+	if e.Guard != nil {
+		s.Excludes = e.Guard.ExcludesOutage
+	}
 	if e.Guard.AwaitsWorkloads() {
 		s.Required = c.Spec.WorkloadTimeout()
 	}
@@ -229,11 +232,13 @@ func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.
 // remedied adds the remedy for each obstacle of a drain. others names the policies that would let the run continue.
 func remedied(err error, policy, others string) error {
 	stuck, ok := errors.AsType[*drain.StuckError](err)
-	if !ok || policy == string(drain.Skip) || policy != string(drain.Stop) && !stuck.Has(drain.Unreplaced) {
+	if !ok || policy == string(drain.Skip) || policy != string(drain.Stop) && !stuck.Has(drain.Unreplaced) && !stuck.Has(drain.Excluded) {
 		return err
 	}
 	err = fmt.Errorf("%w; node %s stays cordoned", err, stuck.Node)
 	switch {
+	case stuck.Has(drain.Excluded):
+		return remedy.With(err, "make room for a second pod, and run the same command again; to accept the outage, add downtime to --allow; for a saved plan, give the Deployment the strategy Recreate and plan again")
 	case stuck.Has(drain.Unreplaced):
 		return remedy.With(err, "fix the Deployment, or give it the strategy Recreate if it cannot run two pods; then run the same command again; to evict its pod anyway, add --skip-check workloads")
 	case stuck.Has(drain.Finalizer):

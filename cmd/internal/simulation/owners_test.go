@@ -3,6 +3,7 @@ package simulation
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"clusterctl/e2e/history"
@@ -174,5 +176,54 @@ func TestPodThatToleratesTheCordonGetsNoExtraReplica(t *testing.T) {
 		if slices.ContainsFunc(*changes, func(change string) bool { return !strings.HasSuffix(change, "/eviction") }) {
 			t.Errorf("changes: %v", *changes)
 		}
+	})
+}
+
+func TestLimitsHoldForAnOutageThatThePlanDidNotForesee(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach("cp-1 w-1 w-2")
+		before := s.deployOne(needsLock(1))
+		node := before.Spec.NodeName
+		s.exits(1, "reboot SPEC "+node+" --yes --allow drains,restarts", "keeps running, because --allow excludes downtime, and its replacement",
+			"make room for a second pod, and run the same command again; to accept the outage, add downtime to --allow; for a saved plan, give the Deployment the strategy Recreate and plan again")
+		s.exits(1, "reboot SPEC "+node+" --yes --allow drains,restarts --skip-check workloads", "--allow excludes downtime")
+		s.requirePod(before)
+		s.exits(0, "reboot SPEC "+node+" --yes --allow drains,restarts,downtime")
+
+		before = s.onlyPod("app")
+		s.layOut("cp-1 " + otherWorker(before.Spec.NodeName))
+		s.exits(0, "plan --out "+s.dir+".plan")
+		s.exits(1, "up --yes --plan "+s.dir+".plan", "the saved plan does not name this outage")
+		s.requirePod(before)
+	})
+}
+
+func TestSignalReturnsADetachedPod(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1 w-2")
+		before := s.deployOne(needsLock(0))
+		var once sync.Once
+		s.watch = func(change string) {
+			if strings.HasSuffix(change, "/pods/"+before.Name) {
+				once.Do(func() { time.AfterFunc(20*time.Second, s.interrupt) })
+			}
+		}
+		if r := s.run("reboot SPEC "+before.Spec.NodeName+" --yes", nil); r.Code == 0 || !strings.Contains(r.Stderr, before.Name+" no longer runs in addition") {
+			t.Errorf("exit code %d:\n%s", r.Code, tail(r))
+		}
+		s.requirePod(before)
+	})
+}
+
+func TestDetachedPodWithoutItsDeploymentIsSettled(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1")
+		before := s.deployOne(func(*appsv1.DeploymentSpec) {})
+		must(t, kube.Detach(t.Context(), s.api("cp-1"), &before, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "app", UID: "deployment"}}))
+		_, err := s.api("cp-1").CoreV1().Pods("default").Patch(t.Context(), before.Name, types.StrategicMergePatchType, []byte(`{"metadata":{"ownerReferences":null}}`), metav1.PatchOptions{})
+		must(t, err)
+		s.exits(1, "status", "pod default/"+before.Name+" runs in addition to the replicas of its previous Deployment")
+		s.exits(0, "up --yes")
+		s.exits(0, "status")
 	})
 }

@@ -41,6 +41,7 @@ type site struct {
 	version, more string                   // of the spec that layOut writes
 	watch         func(change string)      // may be nil
 	beforeStep    func()                   // may be nil
+	interrupt     func()                   // cancels the running command, as a signal does
 	slow          map[string]time.Duration // see world.Session
 }
 
@@ -130,7 +131,7 @@ func (o *output) String() string {
 func (s *site) Run(dir string, args []string, during *history.Interruption) history.Result {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 24*time.Hour)
 	session := s.Connect()
-	session.Slow = s.slow
+	session.Slow, s.interrupt = s.slow, cancel
 	var steps atomic.Int64
 	var killed atomic.Bool
 	session.Before = func(host, change string) {

@@ -108,7 +108,7 @@ func TestSurgeSurvivesAKillAtEachStep(t *testing.T) {
 					pods := s.podsOf(history.SingleReplica)
 					if drained = len(*evictions) > 0 && len(pods) == 1; len(pods) == 2 {
 						leftBehind++
-						s.exits(0, "status", "pod default/"+before.Name+" runs in addition to the replicas of Deployment solo", "if no run is in progress, end the drain")
+						s.exits(1, "status", "pod default/"+before.Name+" runs in addition to the replicas of Deployment solo", "if no run is in progress, end the drain")
 					}
 					s.exits(0, map[string]string{"up": "up --yes", "reboot": reboot}[next])
 				}
@@ -131,7 +131,10 @@ func TestUpReturnsAPodWhoseReplacementIsNotReady(t *testing.T) {
 		d.UID = "deployment"
 		must(t, kube.Detach(t.Context(), s.api("cp-1"), &before, d))
 		s.Pass(10 * time.Second)
-		s.exits(0, "up --yes")
+		s.exits(1, "doctor", "pod default/"+before.Name+" runs in addition")
+		s.exits(2, "plan --detailed-exitcode", "Pod default/"+before.Name, "an interrupted drain has left it behind")
+		s.exits(3, "up --yes --allow none", "remove Pod default/"+before.Name+" or its replacement")
+		s.exits(0, "up --yes", "pod default/"+before.Name+" no longer runs in addition")
 		if after := s.onlyPod(d.Name); after.UID != before.UID {
 			t.Errorf("the pod was %s, and is %s", before.Name, after.Name)
 		}

@@ -93,19 +93,18 @@ func Reattach(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, set 
 // ownerChange replaces a pod's owner and its template hash in one write.
 type ownerChange struct {
 	from       types.UID
-	to         metav1.OwnerReference
+	to         metav1.OwnerReference // the zero value keeps the owners
 	hash       string
 	annotation *string // nil deletes it
 }
 
 // apply returns the changed pod, or nil if the pod was deleted.
 func (c ownerChange) apply(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, dryRun ...string) (*corev1.Pod, error) {
-	patch, err := json.Marshal(map[string]map[string]any{"metadata": {
-		"uid":             p.UID,
-		"labels":          map[string]string{hashLabel: c.hash},
-		"annotations":     map[string]*string{hashAnnotation: c.annotation},
-		"ownerReferences": []any{map[string]string{"$patch": "delete", "uid": string(c.from)}, c.to},
-	}})
+	metadata := map[string]any{"uid": p.UID, "labels": map[string]string{hashLabel: c.hash}, "annotations": map[string]*string{hashAnnotation: c.annotation}}
+	if c.to.Kind != "" {
+		metadata["ownerReferences"] = []any{map[string]string{"$patch": "delete", "uid": string(c.from)}, c.to}
+	}
+	patch, err := json.Marshal(map[string]any{"metadata": metadata})
 	if err != nil {
 		return nil, err
 	}
@@ -119,13 +118,24 @@ func (c ownerChange) apply(ctx context.Context, api kubernetes.Interface, p *cor
 	return nil, fmt.Errorf("cannot change the owner of pod %s/%s: %w", p.Namespace, p.Name, err)
 }
 
-// DetachedPods returns the detached pods that are not terminating. An empty node selects all nodes.
+// Ownerless reports whether a detached pod has lost its Deployment, or another controller has adopted it.
+func Ownerless(p *corev1.Pod) bool {
+	return deploymentReference(p) == nil || metav1.GetControllerOfNoCopy(p) != nil
+}
+
+// RestoreHash gives an ownerless pod its template hash back. If its ReplicaSet still exists, that adopts it again.
+func RestoreHash(ctx context.Context, api kubernetes.Interface, p *corev1.Pod) error {
+	_, err := ownerChange{hash: p.Annotations[hashAnnotation]}.apply(ctx, api, p)
+	return err
+}
+
+// DetachedPods returns the detached pods that are not terminating, whoever owns them. An empty node selects all nodes.
 func DetachedPods(ctx context.Context, api kubernetes.Interface, node string) ([]corev1.Pod, error) {
 	list, err := api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: hashLabel + "=" + detachedHash})
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the pods that a drain has left behind: %w", err)
 	}
 	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool {
-		return p.DeletionTimestamp != nil || deploymentReference(&p) == nil || node != "" && p.Spec.NodeName != node
+		return p.DeletionTimestamp != nil || node != "" && p.Spec.NodeName != node
 	}), nil
 }

@@ -6,12 +6,16 @@ import (
 
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
-// readDetachedPods names the pods that a drain has replaced, but not evicted yet.
-func (s *Status) readDetachedPods(ctx context.Context, e *engine.Env) {
+// ExtraPodCode marks a pod that a drain has replaced, but not evicted yet.
+const ExtraPodCode = "extra-pod"
+
+// readDetachedPods reports the pods that a drain has taken from their ReplicaSets. They follow no rollout and no scaling.
+func (s *Status) readDetachedPods(ctx context.Context, e *engine.Env, note func(finding.Finding)) {
 	ctx, cancel := timescale.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	pods, err := kube.DetachedPods(ctx, e.Kube, "")
@@ -19,9 +23,12 @@ func (s *Status) readDetachedPods(ctx context.Context, e *engine.Env) {
 		s.Warnings = append(s.Warnings, warning("", err.Error()))
 	}
 	for _, p := range pods {
-		f := warning(p.Spec.NodeName, fmt.Sprintf("pod %s/%s runs in addition to the replicas of Deployment %s, because the drain of %s has not finished",
-			p.Namespace, p.Name, kube.DeploymentOf(&p), p.Spec.NodeName))
-		f.Code = "extra-pod"
-		s.Warnings = append(s.Warnings, f.With(remedy.Up("if no run is in progress, end the drain", e.Cluster.Spec.Path)))
+		owner := "its previous Deployment"
+		if name := kube.DeploymentOf(&p); name != "" {
+			owner = "Deployment " + name
+		}
+		f := finding.Finding{Host: p.Spec.NodeName, Code: ExtraPodCode,
+			Message: fmt.Sprintf("pod %s/%s runs in addition to the replicas of %s, because the drain of %s has not finished", p.Namespace, p.Name, owner, p.Spec.NodeName)}
+		note(f.With(remedy.Up("if no run is in progress, end the drain", e.Cluster.Spec.Path)))
 	}
 }

@@ -213,7 +213,7 @@ func Read(ctx context.Context, e *engine.Env, seen cluster.Snapshot, stored *pki
 		s.readNetwork(ctx, e, parallel, note)
 		s.readStrangers(ctx, e, note)
 		s.readLeaseWebhooks(ctx, e)
-		s.readDetachedPods(ctx, e)
+		s.readDetachedPods(ctx, e, note)
 	}
 	for _, h := range s.Hosts {
 		s.Warnings = append(s.Warnings, uncheckedRestarts(h)...)

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/health"
@@ -45,6 +46,8 @@ type Guard struct {
 	Events  event.Sink
 	// Lost reports whether the run removes a node that it cannot reach, or has found the node unhealthy. It may be nil.
 	Lost func(node string) bool
+	// ExcludesOutage returns an error if the limits of the run forbid an outage of a Deployment. It may be nil.
+	ExcludesOutage func(deployment types.NamespacedName) error
 	// Opening has nodes as a later step of the run leaves them. No wait counts on a pod that needs such a step.
 	Opening []*corev1.Node
 

@@ -48,7 +48,7 @@ func (g *Guard) Finish(ctx context.Context, phase string) error {
 // settlePods ends the surges that an interrupted drain has left on a node, or on all nodes. A pod that cannot be settled
 // keeps serving, so the run continues.
 func (g *Guard) settlePods(ctx context.Context, phase, node string) error {
-	if err := drain.SurgeOf(g.Spec).Settle(ctx, g.API(), node); err != nil && ctx.Err() == nil {
+	if err := drain.SurgeOf(g.Spec).Settle(ctx, g.API(), node, drain.NoteSettled(phase, g.Events)); err != nil && ctx.Err() == nil {
 		g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: node, Err: err, Text: "cannot clean up after an interrupted drain"})
 	}
 	return context.Cause(ctx)

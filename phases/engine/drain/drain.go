@@ -23,6 +23,7 @@ import (
 	"clusterctl/phases/engine/health"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"
+	"clusterctl/provision/timescale"
 )
 
 // Policy says what becomes of a node whose pods do not go in time.
@@ -82,6 +83,8 @@ const (
 	every       = 250 * time.Millisecond
 	afterDelete = 2 * time.Minute  // grace periods of pods that are deleted at last
 	afterEnd    = 30 * time.Second // for the kubelet to clean up behind a pod whose grace period is over
+
+	afterInterrupt = 10 * time.Second // to return detached pods to their ReplicaSets
 )
 
 // drainer is one drain of one node.
@@ -118,6 +121,8 @@ func Node(ctx context.Context, api kubernetes.Interface, node string, o Options,
 	}
 	if err != nil && ctx.Err() == nil {
 		err = errors.Join(err, d.giveUp(ctx, err))
+	} else if err != nil {
+		d.settleInterrupted(ctx)
 	}
 	if err == nil && len(d.arrived) > 0 {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: o.Phase, Host: node,
@@ -148,11 +153,27 @@ func (d *drainer) giveUp(ctx context.Context, cause error) error {
 	if !stuck {
 		return nil // The API does not work. The next run settles the pods.
 	}
-	err := d.Surge.Settle(ctx, d.api, d.node)
+	err := d.settle(ctx)
 	if d.Stuck == Skip {
 		err = errors.Join(err, kube.Uncordon(ctx, d.api, d.node))
 	}
 	return err
+}
+
+func (d *drainer) settle(ctx context.Context) error {
+	return d.Surge.Settle(ctx, d.api, d.node, NoteSettled(d.Phase, d.to))
+}
+
+// settleInterrupted leaves no detached pod behind a run that a signal has cancelled. Any other cause may be a lost lock.
+func (d *drainer) settleInterrupted(ctx context.Context) {
+	if !errors.Is(context.Cause(ctx), context.Canceled) || d.Surge == nil {
+		return
+	}
+	ctx, cancel := timescale.WithTimeout(context.WithoutCancel(ctx), afterInterrupt)
+	defer cancel()
+	if err := d.settle(ctx); err != nil {
+		d.warn("a pod may keep running in addition to its Deployment's replicas until the next run", err)
+	}
 }
 
 // wait asks again until no pod is left or the time is over. Where all that are left shut down in order they have their own time:

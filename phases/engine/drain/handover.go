@@ -50,10 +50,13 @@ type handover struct {
 	done     bool   // the remaining pods are evicted like all others
 	serves   bool   // a replica that the drain does not move is available
 	why      string // what the pod waits for; empty if it can be evicted like all others
+	obstacle Obstacle
 	hopeless bool
 	delay    delay
 	since    time.Time // when that delay began
 }
+
+func (h *handover) waits() bool { return !h.done && h.why != "" }
 
 func (h *handover) advance(ctx context.Context, budgets []policyv1.PodDisruptionBudget) error {
 	// Another Deployment's extra pod can relax a shared budget for a moment, so this is decided again in each round.
@@ -189,8 +192,12 @@ func (h *handover) wait(ctx context.Context, cause delay, limit time.Duration, w
 	return time.Since(h.since) >= timescale.Of(ctx, limit)
 }
 
-// fallBack leaves the pod to an ordinary eviction, because no replacement can run beside it.
+// fallBack leaves the pod to an ordinary eviction, because no replacement can run beside it. It stops the drain instead if
+// that eviction would cause an outage that the run's limits exclude.
 func (h *handover) fallBack(ctx context.Context, why string) error {
+	if h.excludeOutage(why) {
+		return nil
+	}
 	if !h.serves {
 		h.warn(fmt.Sprintf("Deployment %s will be down after the eviction of pod %s", h.NamespacedName, h.pod.Name), errors.New(why))
 	}
@@ -198,6 +205,18 @@ func (h *handover) fallBack(ctx context.Context, why string) error {
 		return nil
 	}
 	return h.abandon(ctx)
+}
+
+// excludeOutage reports whether the run's limits forbid the eviction of the pod, and makes that its reason to stay.
+func (h *handover) excludeOutage(why string) bool {
+	if h.serves || h.Surge.Excludes == nil {
+		return false
+	}
+	err := h.Surge.Excludes(h.NamespacedName)
+	if err != nil {
+		h.why, h.obstacle, h.hopeless = fmt.Sprintf("%v, and %s", err, why), Excluded, true
+	}
+	return err != nil
 }
 
 // abandon leaves the pod to an ordinary eviction. A budget may need the pod's controller to allow that.

@@ -23,6 +23,7 @@ const (
 	Managed                     // an operator's PodDisruptionBudget, which the operator may relax after the cordon
 	Stranded                    // a PodDisruptionBudget that needs a replacement pod, which no node can run
 	Unreplaced                  // the replacement that was started first does not become ready
+	Excluded                    // the eviction would cause an outage that the run's limits exclude
 	LocalData                   // a PodDisruptionBudget that needs another replica, which would lack the pod's local data
 )
 

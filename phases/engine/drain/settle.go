@@ -15,12 +15,13 @@ import (
 	"k8s.io/utils/ptr"
 
 	"clusterctl/phases/clients/kube"
+	"clusterctl/provision/event"
 )
 
 // Settle ends the surges that a drain has left on a node, or on all nodes if node is empty. It evicts a detached pod whose
 // Deployment is complete without it, unless its budget forbids an extra replica, and returns any other to its ReplicaSet.
-// It never removes the last ready pod. s may be nil.
-func (s *Surge) Settle(ctx context.Context, api kubernetes.Interface, node string) error {
+// It never removes the last ready pod, and calls settled for each pod that it is done with. s may be nil.
+func (s *Surge) Settle(ctx context.Context, api kubernetes.Interface, node string, settled func(*corev1.Pod)) error {
 	pods, err := kube.DetachedPods(ctx, api, node)
 	if err != nil || len(pods) == 0 {
 		return err
@@ -30,12 +31,26 @@ func (s *Surge) Settle(ctx context.Context, api kubernetes.Interface, node strin
 		return err
 	}
 	for i := range pods {
-		err = errors.Join(err, s.settle(ctx, api, &pods[i], budgets))
+		failed := s.settle(ctx, api, &pods[i], budgets)
+		if err = errors.Join(err, failed); failed == nil {
+			settled(&pods[i])
+		}
 	}
 	return err
 }
 
+// NoteSettled returns a function for Settle that reports each pod.
+func NoteSettled(phase string, to event.Sink) func(*corev1.Pod) {
+	return func(p *corev1.Pod) {
+		to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: phase, Host: p.Spec.NodeName,
+			Text: fmt.Sprintf("pod %s/%s no longer runs in addition to the replicas of its Deployment", p.Namespace, p.Name)})
+	}
+}
+
 func (s *Surge) settle(ctx context.Context, api kubernetes.Interface, p *corev1.Pod, budgets []policyv1.PodDisruptionBudget) error {
+	if kube.Ownerless(p) {
+		return kube.RestoreHash(ctx, api, p)
+	}
 	d, err := readDeployment(ctx, api, p)
 	if err != nil {
 		return err

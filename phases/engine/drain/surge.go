@@ -30,6 +30,8 @@ type Surge struct {
 	Scheduling time.Duration
 	// LocalData lets an extra replica satisfy the budget of a pod that has data on its node.
 	LocalData bool
+	// Excludes returns an error if the run may not take a Deployment down. It may be nil.
+	Excludes func(deployment types.NamespacedName) error
 	// Fits reports whether another node has room for a pod. Only Foresee and Blocking use it.
 	Fits func(context.Context, *corev1.Pod) (bool, error)
 }
@@ -59,9 +61,17 @@ func (d *drainer) surge(ctx context.Context) error {
 		timeout = optionalSurge
 	}
 	err := health.Wait(ctx, []health.Condition{{Name: "replacement pods ready", Host: d.node, Timeout: timeout, Every: every, Check: s.round}}, d.Phase, d.to)
-	if stuck, ok := errors.AsType[*StuckError](err); ok && d.Surge.Required == 0 {
+	if stuck, ok := errors.AsType[*StuckError](err); ok && d.Surge.Required == 0 && !stuck.Has(Excluded) {
+		for _, h := range s.open {
+			if h.waits() {
+				h.excludeOutage(h.why)
+			}
+		}
+		if err := s.stuck(); err.Has(Excluded) {
+			return err
+		}
 		d.warn("evicting pods whose replacements are not ready", stuck)
-		return d.Surge.Settle(ctx, d.api, d.node)
+		return d.settle(ctx)
 	}
 	return err
 }
@@ -74,6 +84,7 @@ func (d *drainer) warn(text string, err error) {
 type surger struct {
 	*drainer
 	handovers map[types.NamespacedName]*handover // by Deployment
+	open      []*handover                        // of the latest round
 
 	reading  fanout.Mutex
 	overlaps map[string]Overlap // by namespace
@@ -98,20 +109,26 @@ func (s *surger) round(ctx context.Context) error {
 	if err := fanout.Each(ctx, parallel, open, func(_ int, h *handover) error { return h.advance(ctx, budgets[h.Namespace]) }); err != nil {
 		return err
 	}
-	stuck, hopeless := &StuckError{Node: s.node}, false
-	for _, h := range open {
-		if !h.done && h.why != "" {
-			stuck.Pods = append(stuck.Pods, Pod{h.Namespace, h.pod.Name, h.pod.UID, "keeps running, because " + h.why, Unreplaced})
-			hopeless = hopeless || h.hopeless
-		}
-	}
-	switch {
+	s.open = open
+	switch stuck := s.stuck(); {
 	case len(stuck.Pods) == 0:
 		return nil
-	case hopeless:
+	case slices.ContainsFunc(open, func(h *handover) bool { return h.waits() && h.hopeless }):
 		return health.Final(stuck)
+	default:
+		return stuck
 	}
-	return stuck
+}
+
+// stuck lists the pods that wait after the latest round.
+func (s *surger) stuck() *StuckError {
+	out := &StuckError{Node: s.node}
+	for _, h := range s.open {
+		if h.waits() {
+			out.Pods = append(out.Pods, Pod{h.Namespace, h.pod.Name, h.pod.UID, "keeps running, because " + h.why, h.obstacle})
+		}
+	}
+	return out
 }
 
 // group returns the handovers that have work left, each with its next pod. A Deployment has one detached pod at a time,
@@ -121,11 +138,11 @@ func (s *surger) group(pods []corev1.Pod) []*handover {
 	for i := range pods {
 		p := &pods[i]
 		name := types.NamespacedName{Namespace: p.Namespace, Name: kube.DeploymentOf(p)}
-		if name.Name == "" || p.DeletionTimestamp != nil || !ready(*p) && !kube.Detached(p) {
+		if name.Name == "" || kube.Detached(p) && kube.Ownerless(p) || p.DeletionTimestamp != nil || !ready(*p) && !kube.Detached(p) {
 			continue
 		}
 		if s.handovers[name] == nil {
-			s.handovers[name] = &handover{surger: s, NamespacedName: name}
+			s.handovers[name] = &handover{surger: s, NamespacedName: name, obstacle: Unreplaced}
 		}
 		if h := s.handovers[name]; !h.done && (!open[h] || kube.Detached(p)) {
 			h.pod, open[h] = p, true

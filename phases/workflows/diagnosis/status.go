@@ -104,6 +104,7 @@ func readLastRun(ctx context.Context, r *run.Run, evidence *cluster.Model, seen 
 		}
 		seen.Unfinished = slices.DeleteFunc(seen.Unfinished, func(op pending.Operation) bool { return op.Kind == pending.StoppedRollout && !last.Finished() })
 		seen.Running = true
+		seen.Problems = slices.DeleteFunc(seen.Problems, func(f finding.Finding) bool { return f.Code == status.ExtraPodCode }) // That run's drain may need it.
 		seen.UnfinishedRun = runWarning("%q is still running (started %s by %s@%s, PID %d)", "clusterctl "+invocation, started.Format(time.DateTime), by.Holder.User, by.Holder.Machine, by.Holder.PID)
 		return nil
 	}

@@ -215,7 +215,7 @@ func (r *Run) converge(ctx context.Context) error {
 		return err
 	}
 	if guard := r.Env.Guard; guard != nil {
-		guard.Opening = check.Opening(r.checkInput())
+		guard.Opening, guard.ExcludesOutage = check.Opening(r.checkInput()), r.withinReview(guard.ExcludesOutage)
 	}
 	return r.walk(ctx)
 }

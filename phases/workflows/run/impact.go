@@ -57,6 +57,9 @@ func (r *Run) impact() *session.Impact {
 			out.APIDowntime = append(out.APIDowntime, "permanent for the clients of "+w.APIName)
 		}
 	}
+	for _, a := range r.detached {
+		out.OfSteps = append(out.OfSteps, session.Effect{Kind: session.Drains, What: "remove " + a.Title + " or its replacement"})
+	}
 	purges := false
 	for s := range engine.Each(r.Planned) {
 		if s.Verb != plan.Drain || !r.silent(s.Key.Name) {

@@ -133,7 +133,7 @@ func (r *Run) planHosts(ctx context.Context, checks Checks) error {
 	if err := r.ReadContents(ctx); err != nil {
 		return err
 	}
-	r.withdrawals = r.findWithdrawals(ctx)
+	r.withdrawals, r.detached = r.findWithdrawals(ctx), r.findDetached(ctx)
 	return nil
 }
 

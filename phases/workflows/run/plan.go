@@ -21,7 +21,7 @@ import (
 func (r *Run) Changes() bool { return engine.Steps(r.Planned) > 0 || len(r.MachineChanges()) > 0 }
 
 // HasPlan reports whether the run would change anything, including who can decrypt the keys.
-func (r *Run) HasPlan() bool { return r.Changes() || r.Recipients.Changes() }
+func (r *Run) HasPlan() bool { return r.Changes() || r.Recipients.Changes() || len(r.detached) > 0 }
 
 // MachineChanges returns the provider's plan without the resources that stay unchanged.
 func (r *Run) MachineChanges() (out []provision.Change) {
@@ -69,7 +69,7 @@ func (r *Run) Unsure() error {
 func (r *Run) Plan() session.Plan {
 	path := r.Model().Spec.Path
 	out := session.Plan{Cluster: r.Model().Spec.Metadata.Name, Provider: r.MachineChanges(), Phases: r.phaseSteps(), Notes: slices.Clone(r.Notes),
-		Unfinished: r.Unfinished, Impact: r.impact(), Changes: r.changes()}
+		Unfinished: r.Unfinished, Impact: r.impact(), Changes: r.changes(), Actions: r.detached}
 	if i := r.Intent; i.Operation() == check.Up && i.Instead == "" && i.Replace.Host == "" && i.Adoption == 0 {
 		out.FullCommand = remedy.Clusterctl("plan", path, "--full").Text()
 	}

@@ -53,6 +53,7 @@ type Run struct {
 	contents    survey.Contents     // of the files that the plan updates
 	withdrawals []withdrawal.Withdrawal
 	workloads   check.Workloads
+	detached    []session.Action
 	later       *session.Impact // of Intent.Outlook; may be nil
 	unreached   bool            // no host is reachable, so only the infrastructure is planned
 	fresh       bool            // the run creates the cluster

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
@@ -33,6 +35,12 @@ func (s Session) Guard(clients *access.Clients, to event.Sink) *disruption.Guard
 		API: func() *kube.Client { return clients.Kube }, Spec: s.Spec, Skip: s.SkipChecks, Events: to,
 		Lost: func(node string) bool {
 			return clients.Cluster.Hosts[node].Condition == cluster.NotReady || slices.ContainsFunc(clients.Cluster.Leaving, func(l cluster.Leaver) bool { return l.Away && l.Host.Name == node })
+		},
+		ExcludesOutage: func(types.NamespacedName) error {
+			if s.Allow != nil && !slices.Contains(s.Allow, Downtime) {
+				return errors.New("--allow excludes downtime")
+			}
+			return nil
 		},
 		Command: func(ctx context.Context, node string, argv []string) ([]byte, error) {
 			return s.runCommand(ctx, clients, node, argv)

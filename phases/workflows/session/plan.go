@@ -18,7 +18,7 @@ type Plan struct {
 	Impact     *Impact            // nil for a plan without a survey
 	Provider   []provision.Change // without the resources that stay
 	Phases     []PhaseSteps       // those that have steps
-	Actions    []Action           // of a command without a runbook
+	Actions    []Action           // the steps outside a runbook
 	Notes      []string
 	Warnings   []string // of the checks
 	Errors     []string // why up would refuse the plan, or could not apply all of it
