@@ -325,7 +325,7 @@ func TestArguments(t *testing.T) {
 			[]string{`9: spec.upgradePolicy.maxUnavailable: must be a positive number or percentage, such as 2 or 10%, got "0%"`,
 				`9: spec.upgradePolicy.drainTimeout: must be a duration from 1s to 24h, got "soon"`}},
 		"etcd": {local("  etcd: {args: {data-dir: /x, snapshot-count: 5000}, quota: 8, backupEvery: 5s}\n"),
-			[]string{"9: spec.etcd.args[data-dir]: this etcd flag is managed by clusterctl: the path is fixed, but you can mount another disk there",
+			[]string{"9: spec.etcd.args[data-dir]: this etcd flag is managed by clusterctl: the path is fixed, but you can mount another disk there after you have copied the data to it",
 				"9: spec.etcd.quota: 8 (8 bytes) is below the minimum of 256Mi; use a size such as 8Gi",
 				`9: spec.etcd.backupEvery: must be "never" or a duration from 1m to 24h (units: h, m, s), got "5s"`}},
 		"certificates": {local("  pki: {certificateValidityPeriod: 1y, successors: 21}\n"),

@@ -16,7 +16,7 @@ func TestTransferProgressIsShownWhileItIsCurrent(t *testing.T) {
 		plain.event(e)
 		live.event(e)
 		plain.tick(e.Time.Add(age))
-		for _, got := range []string{log.String(), strings.Join(live.region(e.Time.Add(age), 10), "")} {
+		for _, got := range []string{log.String(), strings.Join(live.region(e.Time.Add(age), 80, 10), "")} {
 			if strings.Contains(got, e.Text) != want {
 				t.Errorf("after %v: %q", age, got)
 			}
