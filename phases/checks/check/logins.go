@@ -189,10 +189,11 @@ func systemAuthorities(ctx context.Context, h host.Host) ([]byte, error) {
 	return out.Stdout, err
 }
 
-// askWebhook sends a review, as the API server does with config, and wants one back.
+// askWebhook sends a review, as the API server does with config, and wants one back. It skips a kubeconfig with a credential
+// plugin, which is meant for the API server's host and must not run on this machine.
 func askWebhook(ctx context.Context, h host.Host, config []byte, kind string, review any) error {
 	to, err := clientcmd.RESTConfigFromKubeConfig(config)
-	if err != nil {
+	if err != nil || to.ExecProvider != nil || to.AuthProvider != nil {
 		return err
 	}
 	to.Dial = h.Dial
