@@ -42,8 +42,9 @@ func TestPipelineRepairsAFailedFirstUp(t *testing.T) {
 	inClone := func(script string) harness.Result {
 		return bash(`cd "$(mktemp -d -p ~)"; git clone --quiet ~/origin . 2>/dev/null; ` + script)
 	}
+	var plan string
 	job := func(name string) harness.Result {
-		return inClone(`code=0; SSH_PRIVATE_KEY=$(cat ~/key) ci/pipeline.sh ` + name + ` || code=$?; ci/pipeline.sh save-state; exit $code`)
+		return inClone(`code=0; PLAN=` + plan + ` SSH_PRIVATE_KEY=$(cat ~/key) ci/pipeline.sh ` + name + ` || code=$?; ci/pipeline.sh save-state; exit $code`)
 	}
 	const push = "; git add .; git commit --quiet --message change; git push --quiet origin HEAD:main"
 	bash(`cd; git init --quiet --bare --initial-branch=main origin; ssh-keygen -q -t ed25519 -N '' -f key; install -D "$CLI" bin/clusterctl; tar -c bin | gzip -1 >release.tar.gz`).Exits(t, 0)
@@ -52,13 +53,13 @@ func TestPipelineRepairsAFailedFirstUp(t *testing.T) {
 
 	// The load balancer's target is created after the control-plane machine.
 	d.SetFaults(t, map[string]standin.Fault{"create aws:lb/targetGroupAttachment:TargetGroupAttachment::" + name + "-cp-1": standin.Fail})
-	job("plan").Exits(t, 0)
+	plan = planID(t, job("plan").Exits(t, 0))
 	job("up").Exits(t, 1).Says(t, "InsufficientInstanceCapacity")
 	unused := d.Instance(t, name+"-cp-1").ID
 
 	d.SetFaults(t, nil)
 	inClone("sed -i s/m6i.large/m6i.xlarge/ clusters/prod.yaml"+push).Exits(t, 0)
-	job("plan").Exits(t, 0).Says(t, "after deleting its unused machine")
+	plan = planID(t, job("plan").Exits(t, 0).Says(t, "after deleting its unused machine"))
 	job("up").Exits(t, 0)
 	if d.Instance(t, name+"-cp-1").ID == unused {
 		t.Error("the control-plane machine was not replaced")

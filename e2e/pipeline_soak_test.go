@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -51,21 +52,26 @@ func (r *repository) runs(t *testing.T, code int, on trigger, says ...string) {
 	r.job(t, on).Run(t).Exits(t, code).Says(t, says...)
 }
 
-// review pushes an edit of the spec or the manifest as request 7, plans it, and returns its commit.
-func (r *repository) review(t *testing.T, sed, shows string) string {
+// merge pushes the result of a script to main.
+func (r *repository) merge(t *testing.T, script string) {
 	t.Helper()
-	commit := strings.TrimSpace(r.person(t, "git checkout --quiet origin/main; sed -i '"+sed+`' clusters/*.yaml; git commit --quiet --all --message change
-		git push --quiet --force origin HEAD:refs/pull/7/head HEAD:refs/merge-requests/7/head; git rev-parse HEAD`).Stdout)
-	r.runs(t, 0, trigger{job: "plan", manual: true, commit: commit})
-	if comments := r.Comments(); len(comments) != 1 || !strings.Contains(comments[0], "/7/") || !strings.Contains(comments[0], shows) {
-		t.Errorf("want one comment about %s, got %q", shows, comments)
-	}
-	return commit
+	r.person(t, "git checkout --quiet origin/main; "+script+"; git commit --quiet --all --message change; git push --quiet origin HEAD:main")
 }
 
-func (r *repository) merge(t *testing.T, commit string) {
+// awaitsApproval runs the job of a merge, which must apply nothing. It returns the trigger that approves its plan.
+func (r *repository) awaitsApproval(t *testing.T, says ...string) trigger {
 	t.Helper()
-	r.person(t, "git checkout --quiet origin/main; git fetch --quiet origin refs/pull/7/head; git checkout "+commit+" clusters/*.yaml; git commit --quiet --message squashed; git push --quiet origin HEAD:main")
+	result := r.job(t, trigger{job: "push"}).Run(t).Exits(t, 1).Says(t, says...)
+	return trigger{job: "up", manual: true, plan: planID(t, result)}
+}
+
+func planID(t *testing.T, job harness.Result) string {
+	t.Helper()
+	match := regexp.MustCompile(`Plan ID: (\w+)`).FindStringSubmatch(job.Stdout)
+	if match == nil {
+		t.Fatalf("the job has saved no plan:\n%s", job.Stdout)
+	}
+	return match[1]
 }
 
 const pipelineSpec = `apiVersion: clusterctl/v1alpha1
@@ -122,33 +128,32 @@ func TestPipelinesManageACluster(t *testing.T) {
 		r.runner = runner
 		r.person(t, setUp[runner.forge]).Says(t, "FILE_SECRETS_UPLOAD_KEY")
 		r.runs(t, 0, trigger{job: "check"}, "valid, cluster team")
-		r.runs(t, 1, trigger{job: "push"}, "there is no saved plan")
-		r.runs(t, 0, trigger{job: "plan", manual: true}, "team")
-		r.runs(t, 0, trigger{job: "up", manual: true})
+		first := r.job(t, trigger{job: "plan", manual: true}).Run(t).Exits(t, 0).Says(t, "team")
+		r.runs(t, 0, trigger{job: "up", manual: true, plan: planID(t, first)})
 		r.appliesOnlyTheReviewedChange(t, 50+i)
-		r.keepsAHotfixAndAppliesAHarmlessMerge(t, 30+2*i)
+		r.keepsAHotfixAndAppliesAHarmlessMerge(t, 30+i)
 		r.scheduledJobsPass(t)
 	}
 	r.supportBundleHidesSecrets(t, uploadKey)
 }
 
 func (r *repository) appliesOnlyTheReviewedChange(t *testing.T, maxPods int) {
-	reviewed := r.review(t, fmt.Sprintf("s/maxPods: %d/maxPods: %d/", maxPods, maxPods+1), "maxPods")
-	r.merge(t, reviewed)
-	r.person(t, "git checkout --quiet origin/main; sed -i 's/maxPods: /&1/' clusters/team.yaml; git commit --quiet --all --message unreviewed; git push --quiet origin HEAD:main")
-	r.runs(t, 1, trigger{job: "push"}, "there is no saved plan")
-	r.merge(t, reviewed)
+	r.merge(t, fmt.Sprintf("sed -i 's/maxPods: %d/maxPods: %d/' clusters/team.yaml", maxPods, maxPods+1))
+	approved := r.awaitsApproval(t, "maxPods", "this change cannot be applied unattended")
+	r.merge(t, "sed -i 's/maxPods: /&1/' clusters/team.yaml")
+	r.runs(t, 1, approved, "is not the saved plan")
+	r.merge(t, "sed -i 's/maxPods: 1/maxPods: /' clusters/team.yaml")
 
 	const onHost = `mkdir -p clusters/secrets; echo secret >clusters/secrets/upload-key; "$CLI" ssh clusters/team.yaml team-cp-1 --root -- `
 	r.person(t, onHost+"mv /etc/crictl.yaml /root")
-	r.runs(t, 1, trigger{job: "push"}, "the run would also do this", "/etc/crictl.yaml")
+	r.runs(t, 1, approved, "the run would also do this", "/etc/crictl.yaml")
 	r.person(t, onHost+"mv /root/crictl.yaml /etc")
 
 	hold := r.dir + "/hold"
 	if err := os.WriteFile(hold, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	running := r.job(t, trigger{job: "push"}).Start(t)
+	running := r.job(t, approved).Start(t)
 	harness.Eventually(t, 5*time.Minute, "the rollout waits for its check", func(context.Context) error {
 		if pid, _ := os.ReadFile(hold); len(pid) == 0 {
 			return os.ErrNotExist
@@ -162,7 +167,7 @@ func (r *repository) appliesOnlyTheReviewedChange(t *testing.T, maxPods int) {
 	}
 	r.person(t, `"$CLI" history clusters/team.yaml`).Says(t, "interrupted")
 	r.runs(t, 1, trigger{job: "drift"}, "maxPods")
-	r.runs(t, 0, trigger{job: "push"})
+	r.runs(t, 0, approved)
 }
 
 func (r *repository) keepsAHotfixAndAppliesAHarmlessMerge(t *testing.T, timeout int) {
@@ -174,25 +179,20 @@ func (r *repository) keepsAHotfixAndAppliesAHarmlessMerge(t *testing.T, timeout 
 		t.Helper()
 		r.person(t, kubectl+`get configmap settings --output 'jsonpath={.data.signups} {.data.timeout}'`).Says(t, fmt.Sprintf("%s %ds", signups, timeout))
 	}
-	push := func(edit string) {
-		r.person(t, "git checkout --quiet origin/main; "+edit+"; git commit --quiet --all --message unreviewed; git push --quiet origin HEAD:main")
-	}
-	raise := func(from int) string { return fmt.Sprintf("s/timeout: %ds/timeout: %ds/", from, from+1) }
 
-	reviewed := r.review(t, raise(timeout), "timeout")
 	setSignups("closed")
-	r.merge(t, reviewed)
-	r.runs(t, 1, trigger{job: "push"}, "over a change that was made after the review")
-	push("sed -i '" + raise(timeout+1) + "' clusters/settings.yaml")
-	r.runs(t, 1, trigger{job: "push"}, "a cluster may differ from the content that was last applied")
-	wantLive("closed", timeout)
+	r.merge(t, fmt.Sprintf("sed -i 's/timeout: %ds/timeout: %ds/' clusters/settings.yaml", timeout, timeout+1))
+	approved := r.awaitsApproval(t, "a cluster may differ from the content that was last applied")
+	setSignups("paused")
+	r.runs(t, 1, approved, "over a change that was made after the review")
+	wantLive("paused", timeout)
 
 	setSignups("open")
 	r.runs(t, 0, trigger{job: "push"})
 	setSignups("closed")
-	push("echo '# comment' >>ci/audit-ignore.yaml")
+	r.merge(t, "echo '# comment' >>ci/audit-ignore.yaml")
 	r.runs(t, 0, trigger{job: "push"}, "already applied")
-	wantLive("closed", timeout+2)
+	wantLive("closed", timeout+1)
 	setSignups("open")
 }
 

@@ -17,7 +17,7 @@ import (
 type trigger struct {
 	job    string
 	manual bool
-	commit string // of request 7
+	plan   string // the ID that a manual up job approves
 }
 
 // runner runs the pipeline of one forge with a third-party program.
@@ -46,7 +46,7 @@ func installRunners(t *testing.T) (all []runner, path string) {
 	dir := t.TempDir()
 	path = dir + "/env/bin:" + dir + "/node_modules/.bin"
 	harness.Command{Program: "bash", Args: []string{"-ec", `cd "$1"; PATH=$2:$PATH
-		micromamba create --quiet --yes --prefix ./env --channel conda-forge act=0.2.87 nodejs=26.10 jq rsync
+		micromamba create --quiet --yes --prefix ./env --channel conda-forge act=0.2.87 nodejs=26.10 rsync
 		npm install --silent --ignore-scripts --prefix . gitlab-ci-local@4.75.1`, "install", dir, path}}.Run(t).Exits(t, 0)
 	return []runner{
 		// The runner signals only the process that it has started.
@@ -63,10 +63,7 @@ func actCommand(t *testing.T, dir string, f *harness.Forge, secrets map[string]s
 	event := "schedule"
 	switch {
 	case on.manual:
-		event, payload.Inputs = "workflow_dispatch", map[string]string{"job": on.job}
-		if on.commit != "" {
-			payload.Inputs["pull_request"], payload.Inputs["commit"] = "7", on.commit
-		}
+		event, payload.Inputs = "workflow_dispatch", map[string]string{"job": on.job, "plan": on.plan}
 	case on.job == "push":
 		event = "push"
 	case on.job == "check":
@@ -78,19 +75,17 @@ func actCommand(t *testing.T, dir string, f *harness.Forge, secrets map[string]s
 	maps.Copy(all, secrets)
 	// act does not know concurrency.queue.
 	return fmt.Sprintf(`sed '/ queue: /d' .github/workflows/clusters.yaml >%[1]s/workflow.yaml
-		ACT_DISABLE_VERSION_CHECK=1 act %s -W %[1]s/workflow.yaml -e %[3]s --secret-file %s --env GITHUB_API_URL=%s/api --action-cache-path %[1]s/act \
+		ACT_DISABLE_VERSION_CHECK=1 act %s -W %[1]s/workflow.yaml -e %[3]s --secret-file %s --action-cache-path %[1]s/act \
 		-P clusters=-self-hosted -P ubuntu-latest=-self-hosted --container-daemon-socket - --no-cache-server --action-offline-mode`,
-		dir, event, writeJSON(t, dir+"/event.json", payload), writeJSON(t, dir+"/secrets.yaml", all), f.URL)
+		dir, event, writeJSON(t, dir+"/event.json", payload), writeJSON(t, dir+"/secrets.yaml", all))
 }
 
 func gitlabCommand(t *testing.T, dir string, f *harness.Forge, secrets map[string]string, on trigger) string {
-	variables := map[string]string{"CI_PIPELINE_SOURCE": "schedule", "JOB": on.job, "PUSH_TOKEN": f.Token, "CI_SERVER_URL": f.URL, "CI_API_V4_URL": f.URL + "/api"}
+	variables := map[string]string{"CI_PIPELINE_SOURCE": "schedule", "JOB": on.job, "PUSH_TOKEN": f.Token, "CI_SERVER_URL": f.URL}
 	maps.Copy(variables, secrets)
 	switch {
 	case on.manual:
-		if variables["CI_PIPELINE_SOURCE"] = "web"; on.commit != "" {
-			variables["MERGE_REQUEST"], variables["COMMIT"] = "7", on.commit
-		}
+		variables["CI_PIPELINE_SOURCE"], variables["PLAN"] = "web", on.plan
 	case on.job == "push":
 		variables["CI_PIPELINE_SOURCE"] = "push"
 		delete(variables, "JOB")

@@ -1,26 +1,20 @@
 package harness
 
 import (
-	"io"
 	"net/http"
 	"net/http/cgi" //nolint:gosec // Git's own HTTP server is a CGI program.
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
-	"sync"
 	"testing"
 )
 
-// Forge serves the repository ops/clusters with Git's own HTTP server, and accepts comments. Every request needs Token.
+// Forge serves the repository ops/clusters with Git's own HTTP server. Every request needs Token.
 type Forge struct {
 	URL   string
 	Token string
 	Dir   string // of the bare repository. Only pushes to this directory may change the branch main.
-
-	mu       sync.Mutex
-	comments []string
 }
 
 // NewForge serves an empty repository until the test ends.
@@ -38,30 +32,14 @@ func NewForge(t *testing.T) *Forge {
 	}
 	repository := &cgi.Handler{Path: git, Args: []string{"http-backend"}, Env: []string{"GIT_PROJECT_ROOT=" + root, "GIT_HTTP_EXPORT_ALL=1", "REMOTE_USER=job"}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, password, _ := r.BasicAuth()
-		switch {
-		case password == f.Token:
-			repository.ServeHTTP(w, r)
-		case strings.HasPrefix(r.URL.Path, "/api/") && (r.Header.Get("Private-Token") == f.Token || r.Header.Get("Authorization") == "Bearer "+f.Token):
-			body, _ := io.ReadAll(r.Body)
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			f.comments = append(f.comments, r.URL.Path+" "+string(body))
-		default:
+		if _, password, _ := r.BasicAuth(); password != f.Token {
 			w.Header().Set("WWW-Authenticate", "Basic")
 			w.WriteHeader(http.StatusUnauthorized)
+			return
 		}
+		repository.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
 	f.URL = server.URL
 	return f
-}
-
-// Comments returns the path and the body of each comment since the last call.
-func (f *Forge) Comments() []string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	out := f.comments
-	f.comments = nil
-	return out
 }

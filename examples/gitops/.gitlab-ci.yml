@@ -12,6 +12,7 @@ check:
     - ci/pipeline.sh check
 
 # A schedule, or a pipeline that you start on the default branch, selects its job with the variable JOB.
+# To approve a plan, set JOB to up, and PLAN to the ID of the plan.
 .job: &job
   tags: [clusterctl]
   rules:
@@ -25,18 +26,12 @@ check:
     GIT_DEPTH: "0" # A merge needs the common ancestor.
     PUSH_URL: $CI_SERVER_URL/$CI_PROJECT_PATH.git
   script:
-    - export REQUEST_REF="${MERGE_REQUEST:+refs/merge-requests/$MERGE_REQUEST/head}"
     - code=0; ci/pipeline.sh "$CI_JOB_NAME" || code=$?
     - ci/pipeline.sh save-state
     - exit "$code"
   after_script:
     # This covers a job that is canceled or whose script times out.
     - ci/pipeline.sh save-state
-    - |
-      if [ "$CI_JOB_NAME" = plan ] && [ -s plan.md ] && [ -n "${MERGE_REQUEST:-}" ]; then
-        printf 'PRIVATE-TOKEN: %s\n' "${COMMENT_TOKEN:-$PUSH_TOKEN}" | curl --silent --show-error --fail --output /dev/null --header @- \
-          --data-urlencode body@plan.md "$CI_API_V4_URL/projects/$CI_PROJECT_ID/merge_requests/$MERGE_REQUEST/notes"
-      fi
 
 plan: *job
 backup: *job

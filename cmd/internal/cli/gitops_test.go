@@ -122,7 +122,7 @@ func begin(spec string) error {
 const gitopsExample = "../../../examples/gitops/"
 
 // The calls of the up and plan jobs in a checkout with one spec.
-const listSpecs, upDev, planAll = "spec list clusters/", "up clusters/dev.yaml --plan ~/plan.json --yes", "plan clusters/ --out ~/plan.json -o markdown"
+const listSpecs, upDev, planAll = "spec list clusters/", "up clusters/dev.yaml --plan ~/plan.json --yes --fail-fast", "plan clusters/ --out ~/plan.json -o markdown"
 
 // checkout is a clone of a repository with a spec, and a PATH with the programs that scripts call.
 type checkout struct {
@@ -154,18 +154,11 @@ sed -i "s|^url=.*|url=file://$PWD/release.tar.gz|; s|^sha256=.*|sha256=$(sha256s
 	return c
 }
 
-// request pushes the result of a script as pull request 7, and selects it for the plan job.
-func (c *checkout) request(t *testing.T, script string) *checkout {
-	t.Helper()
-	c.bash(t, 0, c.dir, "git checkout --quiet -b change\n"+script+"\ngit add --all; git commit --quiet --message change; git push --quiet origin HEAD:refs/pull/7/head; git checkout --quiet main")
-	c.env = append(c.env, "REQUEST_REF=refs/pull/7/head", "COMMIT="+strings.TrimSpace(c.bash(t, 0, c.dir, "git rev-parse change")))
-	return c
-}
-
-// planned runs the plan job, and forgets its call.
+// planned runs the plan job, forgets its call, and gives later jobs the ID of its plan.
 func (c *checkout) planned(t *testing.T) *checkout {
 	t.Helper()
-	c.bash(t, 0, c.dir, playCode+"=0 ci/pipeline.sh plan; rm plan.md $"+playCalls)
+	_, id, _ := strings.Cut(c.bash(t, 0, c.dir, playCode+"=0 ci/pipeline.sh plan; rm plan.md $"+playCalls), "Plan ID: ")
+	c.env = append(c.env, "PLAN="+strings.TrimSpace(id))
 	return c
 }
 
@@ -270,8 +263,9 @@ func TestPipelineRollsStagingFirstAndSkipsTheBase(t *testing.T) {
 	if want := "clusters/prod.yaml: valid, cluster prod, Kubernetes v1.36.8\nclusters/staging.yaml: valid, cluster staging, Kubernetes v1.36.8\n"; !strings.HasSuffix(checked, want) {
 		t.Errorf("after a change to the base:\n%s", checked)
 	}
-	c.bash(t, 0, c.dir, "ci/pipeline.sh plan; ci/pipeline.sh up; ci/pipeline.sh backup")
-	c.wantCalls(t, "spec validate clusters/", planAll, listSpecs, "up clusters/staging.yaml --plan ~/plan.json --yes", "up clusters/prod.yaml --plan ~/plan.json --yes",
+	c.wantCalls(t, "spec validate clusters/")
+	c.planned(t).bash(t, 0, c.dir, "ci/pipeline.sh up; ci/pipeline.sh backup")
+	c.wantCalls(t, listSpecs, "up clusters/staging.yaml clusters/prod.yaml --plan ~/plan.json --yes --fail-fast",
 		listSpecs, "etcd backup --prune clusters/staging.yaml", "etcd backup --prune clusters/prod.yaml")
 	c.bash(t, exitUsage, c.dir, "rm clusters/prod.yaml clusters/staging.yaml; ci/pipeline.sh backup")
 }

@@ -42,50 +42,54 @@ func playRun(script string) error {
 	}
 }
 
-func TestPipelineAppliesOnlyTheSavedPlan(t *testing.T) {
-	const noPlan = "there is no saved plan for this content of clusters/"
+func TestPipelineAppliesOnlyTheApprovedPlan(t *testing.T) {
+	const otherPlan = "is not the saved plan for this content of clusters/"
 	c := newCheckout(t, "0")
 	c.env = append(c.env, playInBucket+"=1")
 	author := c.another(t, "author")
-	up := func(code int, before string) {
+	up := func(code int, says, before string) string {
 		t.Helper()
-		author.bash(t, 0, author.dir, before+"; git push --quiet origin main")
-		if out := c.bash(t, code, c.dir, "git reset --quiet --hard; ci/pipeline.sh up"); strings.Contains(out, noPlan) != (code == 1) {
-			t.Errorf("after %s:\n%s", before, out)
+		author.bash(t, 0, author.dir, before+"; git add --all; git commit --quiet --allow-empty --message change; git push --quiet origin main")
+		out := c.bash(t, code, c.dir, "ci/pipeline.sh up")
+		if !strings.Contains(out, says) {
+			t.Errorf("after %s, want %q:\n%s", before, says, out)
 		}
+		return out
 	}
-	up(1, "true")
-	c.env = author.request(t, "echo 'a: reviewed' >clusters/values.yaml").env
-	c.bash(t, 1, c.dir, "COMMIT=other ci/pipeline.sh plan")
-	c.bash(t, exitUnreachable, c.dir, playCode+"=4 ci/pipeline.sh plan; test -s plan.md")
-	up(1, "git merge --quiet --squash change; git commit --quiet --message squashed")
-	up(1, "git revert --no-edit HEAD")
-	c.planned(t)
-	up(1, "true")
-	up(1, "git merge --quiet --squash change; echo 'b: later' >>clusters/values.yaml; git commit --quiet --all --message later")
-	up(1, `git push --quiet origin "$(git ls-remote origin 'refs/clusterctl-plans/*' | cut -f1 | xargs -I{} sh -c 'git fetch --quiet origin {}; echo {}'):refs/clusterctl-plans/applied"`)
-	c.env = append(c.env, "DEADLINE_MINUTES=5")
-	up(0, `printf '# why\na: reviewed # how\n' >clusters/values.yaml; echo 'a: b' >clusters/other.yaml; git add --all; git commit --quiet --message reviewed`)
-	c.env = append(c.env, "GITHUB_EVENT_NAME=push")
-	up(0, "echo '# comment' | tee -a ci/audit-ignore.yaml >>clusters/dev.yaml; git commit --quiet --all --message comments")
+	_, id, _ := strings.Cut(up(1, "this plan needs an approval", "echo 'a: reviewed' >clusters/values.yaml"), "run the up job with the plan ID ")
+	c.wantCalls(t, planAll)
+	c.bash(t, 0, c.dir, "grep -q 'Plan ID: "+strings.TrimSpace(id)+"' plan.md; rm $"+playCalls)
+	c.bash(t, 1, c.dir, "PLAN=other ci/pipeline.sh up")
+
+	c.env = append(c.env, "PLAN="+strings.TrimSpace(id), "DEADLINE_MINUTES=5")
+	up(1, otherPlan, "echo 'b: later' >>clusters/values.yaml")
+	up(1, otherPlan, `printf '# why\na: reviewed # how\n' >clusters/values.yaml; git fetch --quiet origin refs/clusterctl-plans/saved:refs/reviewed
+tree=$(printf '100644 blob %s\tplan.json\n' "$(echo other | git hash-object -w --stdin)" | git mktree)
+git push --quiet origin "+$(git commit-tree -m plan "$tree"):refs/clusterctl-plans/saved"`)
+	up(0, "", "git push --quiet origin +refs/reviewed:refs/clusterctl-plans/saved")
+	up(1, otherPlan, "true")
+
+	c.env = append(c.env, "PLAN=", "GITHUB_EVENT_NAME=push")
+	up(0, "already applied", "echo '# comment' | tee -a ci/audit-ignore.yaml >>clusters/dev.yaml")
 	if calls := c.called(t); len(calls) != 2 || !strings.HasPrefix(calls[1], upDev+" --deadline 20") {
 		t.Errorf("called %q", calls)
 	}
 }
 
-func TestPipelineAppliesAMergeWithoutAPlanOnlyWithinItsLimits(t *testing.T) {
-	const drift, limited = "plan clusters/ --detailed-exitcode", "up clusters/dev.yaml --plan ~/plan.json --allow none --yes --fail-fast"
+func TestPipelineAppliesAMergeUnattendedOnlyWithinItsLimits(t *testing.T) {
+	const drift, limited = "plan clusters/ --detailed-exitcode", upDev + " --allow none"
 	c := newCheckout(t, "0").planned(t)
 	c.env = append(c.env, playInBucket+"=1", "GITHUB_EVENT_NAME=push", playScript+`=cat clusters/values.yaml >>../seen 2>/dev/null || echo none >>../seen`)
 	c.bash(t, 0, c.dir, "ci/pipeline.sh up; echo new >clusters/values.yaml; git add --all; git commit --quiet --message merge; git push --quiet origin main")
+	c.env = append(c.env, "PLAN=")
 	for _, row := range []struct {
 		codes, says string
 		calls       []string
 	}{
 		{drift + "=2", "a cluster may differ from the content that was last applied", []string{planAll, drift}},
-		{limited + "=3", "this change needs one", []string{planAll, drift, listSpecs, limited}},
+		{limited + "=3", "this change cannot be applied unattended", []string{planAll, drift, listSpecs, limited}},
 	} {
-		if out := c.bash(t, 1, c.dir, "rm $"+playCalls+"; "+playCodeOf+"='"+row.codes+"' ci/pipeline.sh up"); !strings.Contains(out, row.says) {
+		if out := c.bash(t, 1, c.dir, "rm $"+playCalls+"; "+playCodeOf+"='"+row.codes+"' ci/pipeline.sh up"); !strings.Contains(out, row.says+": review the plan, and run the up job with the plan ID ") {
 			t.Errorf("with %s:\n%s", row.codes, out)
 		}
 		c.wantCalls(t, row.calls...)
@@ -96,56 +100,12 @@ func TestPipelineAppliesAMergeWithoutAPlanOnlyWithinItsLimits(t *testing.T) {
 	c.wantCalls(t, planAll, drift, listSpecs, limited)
 }
 
-func TestPipelineKeepsAPlanWhenAnotherRequestAddsACluster(t *testing.T) {
-	const upAdded, planAdded = "up clusters/added.yaml --plan ~/plan.json --yes", "plan clusters/added.yaml --detailed-exitcode"
-	c := newCheckout(t, "0").request(t, "echo 'a: b' >clusters/values.yaml").planned(t)
-	c.env = append(c.env, playInBucket+"=1", playCodeOf+"="+upAdded+"=3")
-	c.bash(t, 0, c.dir, `git reset --quiet --hard; cp clusters/dev.yaml clusters/added.yaml; git add --all; git commit --quiet --message added
-git merge --quiet --no-edit change; git push --quiet origin main`)
-	c.bash(t, exitUsage, c.dir, playCode+"=2 ci/pipeline.sh up")
-	c.wantCalls(t, listSpecs, upAdded, planAdded)
-	c.bash(t, 0, c.dir, "rm $"+playCalls+"; ci/pipeline.sh up")
-	c.wantCalls(t, listSpecs, upAdded, planAdded, upDev)
-}
-
-func TestPipelineTriesEveryMergedPlan(t *testing.T) {
-	c := newCheckout(t, "0")
-	for _, file := range []string{"a", "b"} {
-		c.request(t, "echo 'a: b' >clusters/"+file+".yaml").planned(t)
-		c.bash(t, 0, c.dir, "git reset --quiet --hard; git branch --move change "+file+"; git push --quiet origin :refs/pull/7/head")
-	}
-	c.env = append(c.env, playInBucket+"=1", playCodeOf+"="+upDev+"=3")
-	c.bash(t, exitUsage, c.dir, "git merge --quiet --no-edit a b; git push --quiet origin main; "+playCode+"=2 ci/pipeline.sh up")
-	c.wantCalls(t, listSpecs, upDev, upDev, "plan clusters/dev.yaml --detailed-exitcode")
-}
-
-func TestPipelinePlansTheMergeResultWithTheScriptsOfMain(t *testing.T) {
-	c := newCheckout(t, "0").request(t, "echo requested >clusters/requested; echo 'exit 9' >ci/pipeline.sh")
-	c.bash(t, 0, c.dir, "echo newer >clusters/newer; git add --all; git commit --quiet --message newer; git push --quiet origin main; git reset --quiet --hard HEAD^; ci/pipeline.sh plan")
-	c.wantCalls(t, planAll)
-	c.bash(t, 0, c.dir, "test -e clusters/requested; test -e clusters/newer")
-}
-
-func TestPipelinePlansNoRequestThatHidesAChange(t *testing.T) {
-	for change, want := range map[string]string{
-		"mkdir clusters/.clusterctl; echo forged >clusters/.clusterctl/forged": "clusters/.clusterctl/forged\nthe request changes these files of the state",
-		"ln -sf ../.git/config clusters/known_hosts":                           "clusters/known_hosts must not be a symbolic link",
-	} {
-		c := newCheckout(t, "0").request(t, change)
-		if out := c.bash(t, 1, c.dir, "ci/pipeline.sh plan"); !strings.Contains(out, want) {
-			t.Errorf("after %s:\n%s", change, out)
-		}
-		c.bash(t, 0, c.dir, "test ! -e $"+playCalls+`; test -z "$(git ls-remote origin 'refs/clusterctl-plans/*')"`)
-	}
-}
-
 func TestPipelineGivesEveryJobThePulumiOfTheCache(t *testing.T) {
 	c := newCheckout(t, "0")
 	c.env = append(c.env, playInBucket+"=1", playScript+`=test -e "$CLUSTERCTL_CACHE/pulumi/bin/pulumi"; test "$PULUMI_CREDENTIALS_PATH" = "$HOME"; touch "$CLUSTERCTL_CACHE/$NAME"`)
 	const onRunner = `unset CLUSTERCTL_CACHE XDG_CACHE_HOME; export HOME=$PWD/../home; `
 	c.bash(t, 0, c.dir, onRunner+`install -D /dev/null ~/.cache/clusterctl/pulumi/bin/pulumi; for job in plan drift backup audit; do NAME=$job ci/pipeline.sh $job; done; rm plan.md`)
-	c.request(t, "echo '# reviewed' >>clusters/dev.yaml")
-	if out := c.bash(t, 0, c.dir, onRunner+"NAME=request ci/pipeline.sh plan >/dev/null; ls ~/.cache/clusterctl ~/.cache/clusterctl/pulumi/bin | grep -v :"); out != "audit\nbackup\ndrift\nplan\npulumi\n\npulumi\n" {
+	if out := c.bash(t, 0, c.dir, onRunner+"ls ~/.cache/clusterctl"); out != "audit\nbackup\ndrift\nplan\npulumi\n" {
 		t.Errorf("the cache has\n%s", out)
 	}
 }
@@ -201,21 +161,10 @@ func TestPipelineSavesTheStateOfARunThatDoesNotStop(t *testing.T) {
 	}
 }
 
-func TestPipelineRunsNoProxyCommandThatARequestChanged(t *testing.T) {
-	c := newCheckout(t, "real")
-	c.bash(t, 0, c.dir, `echo '{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.4},
-  provider: {ssh: {proxyCommand: [echo, reviewed]}}, controlPlane: {hosts: [{name: cp, address: 192.0.2.1}]}}}' >clusters/dev.yaml
-git commit --quiet --all --message proxy; git push --quiet origin main`)
-	c.request(t, "sed -i s/reviewed/changed/ clusters/dev.yaml")
-	if out := c.bash(t, exitUsage, c.dir, "ci/pipeline.sh plan"); !strings.Contains(out, "proxyCommand runs a program, and is new or differs") {
-		t.Error(out)
-	}
-}
-
-func TestPipelineWritesNoSecretThroughALinkOfARequest(t *testing.T) {
+func TestPipelineWritesNoSecretThroughALink(t *testing.T) {
 	c := newCheckout(t, "0")
 	c.bash(t, 0, c.dir, `sed -i "s|^secret_files=(|& 'TOKEN clusters/secrets/token'|" ci/pipeline.sh; git commit --quiet --all --message secret; git push --quiet origin main`)
-	c.request(t, "mkdir clusters/chart; touch clusters/chart/Chart.yaml; ln -s chart clusters/secrets")
+	c.bash(t, 0, c.dir, "mkdir clusters/chart; touch clusters/chart/Chart.yaml; ln -s chart clusters/secrets")
 	if out := c.bash(t, 1, c.dir, "TOKEN=x ci/pipeline.sh plan"); !strings.Contains(out, "leads through a symbolic link") {
 		t.Error(out)
 	}
@@ -326,7 +275,8 @@ func TestPipelineConfigurations(t *testing.T) {
 	}
 	for claim, holds := range map[string]bool{
 		"GitHub has no other trigger, such as pull_request_target": slices.Equal(slices.Sorted(maps.Keys(triggers.On)), []string{"pull_request", "push", "schedule", "workflow_dispatch"}),
-		"a pull request starts only the check":                     len(github.Jobs) == 2 && github.Jobs["check"].If == "github.event_name == 'pull_request'" && run.If == "github.event_name != 'pull_request'",
+		"a pull request starts only the check":                     len(github.Jobs) == 2 && github.Jobs["check"].If == "github.event_name == 'pull_request'" && strings.HasPrefix(run.If, "github.event_name != 'pull_request' && "),
+		"GitHub gives credentials only to main":                    strings.HasSuffix(run.If, " && github.ref == 'refs/heads/main'"),
 		"only a push to main starts a job":                         slices.Equal(github.On.Push.Branches, []string{"main"}),
 		"GitLab runs only the check outside the default branch":    onlyOnMain,
 		"a pull request gets no secret":                            !strings.Contains(open, "secrets.") && !strings.Contains(open, "environment:") && run.Environment == "clusters" && gitlab["check"].Tags == nil,

@@ -65,8 +65,8 @@ func TestPipelinePushesFromTheCheckoutsOfRealRunners(t *testing.T) {
 				c.env = append(c.env, "GITHUB_REF_NAME=", "CI_COMMIT_BRANCH=main", "PUSH_URL="+url)
 				c.bash(t, 0, c.dir, "git fetch --quiet origin; ! git push --quiet origin HEAD:refs/heads/with-job-token")
 			}
-			c.bash(t, 0, c.dir, "ci/pipeline.sh plan; ci/pipeline.sh up; ci/pipeline.sh save-state")
-			c.wantCalls(t, planAll, listSpecs, upDev)
+			c.planned(t).bash(t, 0, c.dir, "ci/pipeline.sh up; ci/pipeline.sh save-state")
+			c.wantCalls(t, listSpecs, upDev)
 			if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
 				t.Errorf("the state was not pushed:\n%s", got)
 			}

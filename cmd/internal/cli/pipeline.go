@@ -132,7 +132,7 @@ func checkRepository(ctx context.Context, forge pipeline.Forge, needs pipeline.N
 		return tracked
 	})
 	if branch, _ := gitBeside(ctx, ".git", "branch", "--show-current"); forge.Name == "github" && branch != "main" && !git("rev-parse", "--verify", "main") {
-		needs.Warnings = append(needs.Warnings, "the repository has no branch main; "+string(remedy.Text("name your default branch in the workflow's push trigger")))
+		needs.Warnings = append(needs.Warnings, "the repository has no branch main; "+string(remedy.Text("replace main with your default branch in the workflow")))
 	}
 	return needs
 }

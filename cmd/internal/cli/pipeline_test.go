@@ -58,7 +58,7 @@ spec:
 	initialize(exitUsage, "github", "clusters/dev.yaml: the state is not in a bucket; set spec.state.s3, or add --state-in-git")
 	initialize(0, "github --state-in-git", "FILE_SECRETS_IT_S_A the content of clusters/secrets/it's $a", "MIRROR_PASSWORD", "CLUSTERCTL_SUDO_PASSWORD",
 		"save their SSH host keys as clusters/known_hosts", "SPEC_GITHUB_TOKEN the value for", "push a bundle to a registry, and set spec.bundle",
-		"add it to .gitignore before you commit", "name your default branch in the workflow's push trigger")
+		"add it to .gitignore before you commit", "replace main with your default branch in the workflow")
 	workflow, err := os.ReadFile(".github/workflows/clusters.yaml")
 	if noError(t, err); !strings.Contains(string(workflow), "          MIRROR_PASSWORD: ${{ secrets.MIRROR_PASSWORD }}\n") ||
 		!strings.Contains(string(workflow), " GITHUB_TOKEN: ${{ secrets.SPEC_GITHUB_TOKEN }}\n") || strings.Contains(string(workflow), "REGISTRY_CONFIG") {

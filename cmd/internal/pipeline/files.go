@@ -24,18 +24,16 @@ func Forges() []Forge {
 	return []Forge{
 		{Name: "github", Config: ".github/workflows/clusters.yaml", Steps: []string{
 			"Create the environment \"clusters\" with these secrets, and restrict it to the branch main.",
-			"Add a runner that reaches the hosts to the runner group \"clusters\". It needs bash, curl, flock, git, jq and tar.",
-			"Commit and push the files. The up job fails, because it has no saved plan yet.",
-			"Run the workflow with the job plan, and review the plan.",
-			"Run the workflow with the job up.",
+			"Add a runner that reaches the hosts to the runner group \"clusters\". It needs bash, curl, flock, git and tar.",
+			"Commit and push the files. The up job shows a plan and fails, because the first plan needs an approval.",
+			"Review the plan, and run the workflow with the job up and the plan's ID.",
 		}},
-		{Name: "gitlab", Config: ".gitlab-ci.yml", Secrets: []Secret{{Name: "PUSH_TOKEN", Content: "a project access token with the scopes api and write_repository"}}, Steps: []string{
+		{Name: "gitlab", Config: ".gitlab-ci.yml", Secrets: []Secret{{Name: "PUSH_TOKEN", Content: "a project access token with the scope write_repository"}}, Steps: []string{
 			"Create these secrets as protected CI/CD variables. On the same page, allow pipeline variables for maintainers.",
 			"Register a protected runner that reaches the hosts, with the tag \"clusterctl\". It needs bash, curl, flock, git and tar.",
 			"Create a schedule for each value of JOB: drift (hourly), backup (every 6 hours), rotate (monthly), repair (every 20 minutes) and audit (daily).",
-			"Commit and push the files. The up job fails, because it has no saved plan yet.",
-			"Run a pipeline with JOB=plan, and review the plan.",
-			"Run a pipeline with JOB=up.",
+			"Commit and push the files. The up job shows a plan and fails, because the first plan needs an approval.",
+			"Review the plan, and run a pipeline with JOB=up and the plan's ID in PLAN.",
 		}},
 	}
 }

@@ -2,6 +2,8 @@
 # Runs one CI job for all specs in clusters/. Start it in the root of the repository:
 #
 #   ci/pipeline.sh check|plan|up|drift|backup|rotate|repair|audit|save-state
+#
+# Only check may run for a pull request. All other jobs get credentials, and a spec can run commands.
 set -euo pipefail
 
 # Set these to a release archive of clusterctl and its checksum from SHA256SUMS.
@@ -13,8 +15,8 @@ secret_files=(
   'SSH_PRIVATE_KEY ~/.ssh/id_ed25519'
 )
 
-# A merge without a saved plan is applied if its impact has only these kinds; see "clusterctl up --help".
-# If the value is empty, every change needs a saved plan.
+# A merge is applied at once if its impact has only these kinds; see "clusterctl up --help".
+# If the value is empty, every plan needs an approval.
 unattended_impact=none
 
 job=${1:-}
@@ -23,7 +25,7 @@ state_branch=clusterctl-state
 branch=${GITHUB_REF_NAME:-${CI_COMMIT_BRANCH:-$(git branch --show-current)}}
 # This link leads to the job's temporary directory, so that save-state can clean up after a killed job.
 work_link=$(git rev-parse --absolute-git-dir)/clusterctl-job
-work='' canceled='' plans=() arguments=() specs=()
+work='' canceled='' arguments=() specs=()
 export GIT_{AUTHOR,COMMITTER}_NAME=clusterctl GIT_{AUTHOR,COMMITTER}_EMAIL=clusterctl@example.com
 
 fail() {
@@ -54,28 +56,22 @@ install_credentials() {
     name=${entry%% *} path=${entry#* }
     path=${path/#\~/$work}
     [ -n "${!name:-}" ] || fail "$name is not set: add it as a CI secret"
-    # A pull request must not redirect a secret with a symbolic link.
+    # A symbolic link could put the secret into a chart or a manifest directory.
     [[ $path == "$work"/* || $(realpath -m "$path") == "$(pwd -P)/$path" ]] || fail "cannot write $name to $path, which leads through a symbolic link"
     [ ! -e "$path" ] || fail "cannot write $name to $path, which exists; if that file is in Git, remove it and replace the secret"
     echo "$path" >>"$work/written"
     printf '%s\n' "${!name}" | install -D -m 600 /dev/stdin "$path"
     unset "$name"
   done
-  [ ! -L clusters/known_hosts ] || fail "clusters/known_hosts must not be a symbolic link"
   [ ! -f clusters/known_hosts ] || install -D -m 600 clusters/known_hosts "$work/.ssh/known_hosts"
   # GitHub passes a missing secret as an empty variable, which Pulumi would use as the passphrase.
   [ -n "${PULUMI_CONFIG_PASSPHRASE:-}" ] || unset PULUMI_CONFIG_PASSPHRASE
 }
 
 # Bundles and Pulumi's CLI and plugins are large and hold no secret, so they stay in the runner's cache.
-# A request's plan gets only Pulumi from there, so that it cannot leave a chart or a bundle for a later job.
 use_cache() {
   export CLUSTERCTL_CACHE=${CLUSTERCTL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/clusterctl}
   export PULUMI_CREDENTIALS_PATH=$work # Pulumi would save its access token in the cache.
-  [ -n "${REQUEST_REF:-}" ] || return 0
-  mkdir -p "$CLUSTERCTL_CACHE/pulumi" "$work/cache"
-  ln -s "$(realpath "$CLUSTERCTL_CACHE/pulumi")" "$work/cache/pulumi"
-  CLUSTERCTL_CACHE=$work/cache
 }
 
 # Runs clusterctl in its own process group, so that it gets exactly one signal. A second one would end it at once.
@@ -83,7 +79,7 @@ clusterctl() {
   local code=0 pid
   [ -z "$canceled" ] || return 130
   set -m
-  env -u PUSH_TOKEN -u COMMENT_TOKEN HOME="$work" flock --no-fork "$work/running" "$work/bin/clusterctl" "$@" </dev/null &
+  env -u PUSH_TOKEN HOME="$work" flock --no-fork "$work/running" "$work/bin/clusterctl" "$@" </dev/null &
   pid=$!
   set +m
   echo "$pid" >"$work/pid"
@@ -228,10 +224,10 @@ save_state() {
 
 # --- Saved plans
 
-# Identifies the content of some paths in the index, apart from comments. This only selects a plan: clusterctl compares the run with it.
+# Identifies the content of clusters/ in the index, apart from comments. clusterctl also compares each run with its plan.
 content_id() {
   local file
-  git ls-files -z -- "$@" ":(exclude)$state" | while IFS= read -r -d '' file; do
+  git ls-files -z -- clusters ":(exclude)$state" | while IFS= read -r -d '' file; do
     printf '%s\0' "$file"
     git show ":$file" | sed -E 's/(^|\s+)#.*//; /^$/d'
   done | git hash-object --stdin
@@ -240,40 +236,26 @@ content_id() {
 # Anyone who can push can write a reference, but only a job has the key of this checksum of stdin.
 checksum() { { cat && printf %s "${CLUSTERCTL_AGE_IDENTITY:?is not set: add it as a CI secret}"; } | sha256sum | cut -c-64; }
 
-# A plan belongs to the files that its request changes, so it survives a squash, a rebase and changes of other files.
-plan_id() {
-  local paths
-  mapfile -d '' paths <"$work/paths" && content_id "${paths[@]}"
-}
+# The ID binds a plan to the content that it was made for.
+plan_id() { { content_id && cat "$work/plan.json"; } | checksum | cut -c-16; }
 
-plan_checksum() { { plan_id && cat "$work/paths" "$work/plan.json"; } | checksum; }
-
+# Shows a new plan, and saves it in place of the previous one.
 save_plan() {
-  local file tree
-  git diff --cached --name-only --no-renames -z -- clusters ":(exclude)$state" >"$work/paths"
-  [ "$(content_id clusters)" != "$tip_content" ] || printf 'clusters\0' >"$work/paths"
-  tree=$(for file in paths plan.json; do printf '100644 blob %s\t%s\n' "$(git hash-object -w "$work/$file")" "$file"; done | git mktree)
-  remote push "+$(git commit-tree -m "$(plan_checksum)" "$tree"):refs/clusterctl-plans/$(plan_id)"
+  local tree
+  show_plan --out "$work/plan.json" || return
+  tree=$(printf '100644 blob %s\tplan.json\n' "$(git hash-object -w "$work/plan.json")" | git mktree) || return
+  remote push "+$(git commit-tree -m plan "$tree"):refs/clusterctl-plans/saved" || return
+  printf '\nPlan ID: %s\n' "$(plan_id)" | tee -a plan.md
 }
 
-# Sets the array plans to the saved plans whose changes are merged, the newest first. Fails if there is none.
-find_plans() {
-  local name
-  plans=()
-  for name in $(git for-each-ref --sort=-committerdate --format='%(refname:lstrip=3)' refs/clusterctl/plans); do
-    if git show "refs/clusterctl/plans/$name:paths" >"$work/paths" 2>/dev/null && git show "refs/clusterctl/plans/$name:plan.json" >"$work/plan.json" &&
-      [ "$name" = "$(plan_id)" ] && [ "$(git log -1 --format=%s "refs/clusterctl/plans/$name")" = "$(plan_checksum)" ]; then
-      plans+=("$name")
-    fi
-  done
-  [ "${#plans[@]}" -gt 0 ]
-}
+# Reads the saved plan. Fails unless it has the ID in PLAN.
+load_plan() { git show refs/clusterctl/plans/saved:plan.json >"$work/plan.json" 2>/dev/null && [ "$(plan_id)" = "$PLAN" ]; }
 
-# Deletes the applied plans, so that no job replays one, and records the content that the clusters now match.
+# Deletes the saved plan, and records the content that the clusters now match.
 record_applied() {
   local tree
   tree=$(git write-tree)
-  remote push "+$(git commit-tree -m "$(checksum <<<"$tree")" "$tree"):refs/clusterctl-plans/applied" "${plans[@]/#/:refs/clusterctl-plans/}"
+  remote push "+$(git commit-tree -m "$(checksum <<<"$tree")" "$tree"):refs/clusterctl-plans/applied" :refs/clusterctl-plans/saved
 }
 
 # Runs a command while clusters/ has the content that was last applied. Fails if that content is unknown.
@@ -284,20 +266,6 @@ with_applied_content() {
   "$@" || code=$?
   git checkout --quiet --no-overlay "$present" -- clusters ":(exclude)$state" || return
   return "$code"
-}
-
-# Replaces clusters/ with the result of merging the reviewed commit. The scripts and the state stay those of this branch.
-check_out_request() {
-  local tip merged
-  tip=$(git rev-parse HEAD)
-  remote fetch "$REQUEST_REF"
-  [ "$(git rev-parse FETCH_HEAD)" = "${COMMIT:-}" ] || fail "the request's last commit is $(git rev-parse FETCH_HEAD), not ${COMMIT:-}; pass the full SHA of the reviewed commit"
-  merge FETCH_HEAD "the request"
-  merged=$(git rev-parse HEAD)
-  git reset --quiet --hard "$tip"
-  git diff --name-only --exit-code "$tip" "$merged" -- "$state" >&2 ||
-    fail "the request changes these files of the state, which a plan cannot show; review that change, and merge it in a separate request"
-  git checkout --quiet --no-overlay "$merged" -- clusters ":(exclude)$state"
 }
 
 # --- Jobs
@@ -348,47 +316,44 @@ show_plan() {
   return "$code"
 }
 
-# Updates one cluster with the newest merged plan that it accepts. Exit code 3 means that it refuses a plan.
-apply_saved_plan() {
-  local name code
-  for name in "${plans[@]}"; do
-    code=0
-    git show "refs/clusterctl/plans/$name:plan.json" >"$work/plan.json" || return
-    clusterctl up "$1" --plan "$work/plan.json" --yes "${arguments[@]}" || code=$?
-    [ "$code" -eq 3 ] || return "$code"
-  done
-  # Another request may have added the cluster after these plans were saved.
-  clusterctl plan "$1" --detailed-exitcode || return 3
-  echo "$1 needs no saved plan, because it has no changes"
+apply_plan() {
+  find_specs || return
+  clusterctl up "${specs[@]}" --plan "$work/plan.json" --yes --fail-fast "$@" "${arguments[@]}"
 }
 
-# A retry pulls new commits, so it must load their plan and start with staging again.
-apply_plan() {
-  local spec code=0 review="run the plan job on $branch without a request, review its plan, and run the up job"
-  plans=()
-  remote fetch --prune '+refs/clusterctl-plans/*:refs/clusterctl/plans/*' || return
-  if [ "${GITHUB_EVENT_NAME:-${CI_PIPELINE_SOURCE:-}}" = push ] && [ "$(with_applied_content content_id clusters)" = "$(content_id clusters)" ]; then
+apply_approved_plan() {
+  load_plan || fail "plan $PLAN is not the saved plan for this content of clusters/: run the plan job, and review its plan"
+  apply_plan
+}
+
+await_approval() { fail "$1: review the plan, and run the up job with the plan ID $(plan_id)"; }
+
+# Applies a new plan if it needs no approval. Exit code 3 means that clusterctl refuses it.
+apply_unattended() {
+  local code=0
+  if [ "${GITHUB_EVENT_NAME:-${CI_PIPELINE_SOURCE:-}}" = push ] && [ "$(with_applied_content content_id)" = "$(content_id)" ]; then
     echo "this content of clusters/ is already applied"
     exit 0
   fi
-  if find_plans; then
-    find_specs || return
-    for spec in "${specs[@]}"; do
-      apply_saved_plan "$spec" || return
-    done
-    return 0
-  fi
+  save_plan || return
   if [ -z "$unattended_impact" ] || ! with_applied_content true; then
-    fail "there is no saved plan for this content of clusters/: $review"
+    await_approval "this plan needs an approval"
   fi
-  # The merge must not revert a hotfix. The drift check finds an earlier one, and the new plan refuses a later one.
-  show_plan --out "$work/plan.json" || return
-  with_applied_content clusterctl plan clusters/ --detailed-exitcode || code=$?
-  [ "$code" -eq 0 ] || fail "there is no saved plan, and a cluster may differ from the content that was last applied: $review"
-  find_specs || return
-  clusterctl up "${specs[@]}" --plan "$work/plan.json" --allow "$unattended_impact" --yes --fail-fast "${arguments[@]}" || code=$?
-  [ "$code" -ne 3 ] || fail "there is no saved plan, and this change needs one: $review"
+  # The merge must not revert a hotfix. The drift check finds an earlier one, and the saved plan refuses a later one.
+  with_applied_content clusterctl plan clusters/ --detailed-exitcode || await_approval "a cluster may differ from the content that was last applied"
+  apply_plan --allow "$unattended_impact" || code=$?
+  [ "$code" -ne 3 ] || await_approval "this change cannot be applied unattended"
   return "$code"
+}
+
+# A retry pulls new commits, so it must check the plan and start with staging again.
+update_clusters() {
+  remote fetch --prune '+refs/clusterctl-plans/*:refs/clusterctl/plans/*' || return
+  if [ -n "${PLAN:-}" ]; then
+    apply_approved_plan
+  else
+    apply_unattended
+  fi
 }
 
 # A runner's disk is no backup, so a snapshot that is only there fails the job.
@@ -423,12 +388,6 @@ trap 'trap "" INT TERM; canceled=yes; [ -z "$work" ] || stop_clusterctl' INT TER
 trap finish EXIT
 install_clusterctl
 case $job in
-plan)
-  mkdir "$work/trusted"
-  git archive HEAD | tar -x -C "$work/trusted"
-  tip_content=$(content_id clusters)
-  [ -z "${REQUEST_REF:-}" ] || check_out_request
-  ;;
 up | rotate | repair)
   remote push --dry-run "+HEAD:refs/heads/$state_branch" || fail "this job could not save the state: check PUSH_TOKEN"
   ;;
@@ -440,14 +399,10 @@ fi
 
 case $job in
 check) clusterctl spec validate clusters/ ;;
-plan)
-  # The request's specs may use only the commands, variables and private files that this branch's specs use.
-  CLUSTERCTL_TRUSTED_CHECKOUT=$work/trusted show_plan --out "$work/plan.json"
-  save_plan
-  ;;
+plan) save_plan ;;
 up)
   [ -z "${DEADLINE_MINUTES:-}" ] || arguments=(--deadline "$(date -u -d "$DEADLINE_MINUTES minutes" +%FT%TZ)")
-  retry apply_plan
+  retry update_clusters
   record_applied
   ;;
 drift) show_plan --detailed-exitcode ;;

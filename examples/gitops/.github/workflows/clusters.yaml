@@ -8,10 +8,8 @@ on:
         type: choice
         options: [plan, up, drift, backup, rotate, repair, audit]
         default: plan
-      pull_request:
-        description: number of the reviewed pull request to plan; without it, main is planned
-      commit:
-        description: full SHA of the reviewed commit
+      plan:
+        description: for the job up, the ID of the plan that you approve
   push:
     branches: [main]
     paths: [clusters/**, ci/**, "!clusters/.clusterctl/**"]
@@ -36,12 +34,11 @@ jobs:
         run: exec ci/pipeline.sh check
 
   run:
-    if: github.event_name != 'pull_request'
+    if: github.event_name != 'pull_request' && github.ref == 'refs/heads/main'
     runs-on: {group: clusters}
     environment: clusters
     permissions:
       contents: write # for saved plans and the state
-      pull-requests: write # for the plan's comment
     concurrency:
       # Plans and backups need not wait for a rollout. The other jobs run one at a time.
       group: clusters${{ (inputs.job == 'plan' || inputs.job == 'backup' || github.event.schedule == '37 */6 * * *') && github.run_id || '' }}
@@ -62,8 +59,7 @@ jobs:
         timeout-minutes: 360 # GitHub's maximum for a step. The job has more time, to save the state.
         env:
           DEADLINE_MINUTES: 300 # After this time, up starts no further host.
-          REQUEST_REF: ${{ inputs.pull_request && format('refs/pull/{0}/head', inputs.pull_request) || '' }}
-          COMMIT: ${{ inputs.commit }}
+          PLAN: ${{ inputs.plan }}
           # Secrets:
           CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
           SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
@@ -80,11 +76,4 @@ jobs:
         run: exec ci/pipeline.sh save-state
       - name: Publish the plan
         if: always()
-        env:
-          PULL_REQUEST: ${{ inputs.pull_request }}
-        run: |
-          [ -s plan.md ] || exit 0
-          cat plan.md >>"$GITHUB_STEP_SUMMARY"
-          [ "$JOB" = plan ] && [ -n "$PULL_REQUEST" ] || exit 0
-          jq --raw-input --slurp '{body: .}' plan.md | curl --silent --show-error --fail --output /dev/null --data @- \
-            --header @<(printf 'Authorization: Bearer %s\n' "$PUSH_TOKEN") "$GITHUB_API_URL/repos/$GITHUB_REPOSITORY/issues/$PULL_REQUEST/comments"
+        run: '[ ! -s plan.md ] || cat plan.md >>"$GITHUB_STEP_SUMMARY"'
