@@ -14,7 +14,7 @@ func PresetChart(c *spec.Cluster, files source.Reader) (spec.Chart, error) {
 	if err != nil {
 		return chart, err
 	}
-	chart.ValuesFiles = files.PrivateValuesFiles(chart) // They change no value now, but mark the values as private.
+	chart.ValuesFiles = nil
 	chart.Values, err = network.PresetValues(c, own)
 	return chart, err
 }

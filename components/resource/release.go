@@ -28,11 +28,6 @@ type Release struct {
 	PodSecurity     map[string]string // levels that the spec sets, by namespace
 	CRDs            []string          // names of the CRDs in the crds/ directories of the chart and its subcharts
 
-	// Untrusted is set if the chart or its values are under review. A plan then gives the templates only StandIns.
-	Untrusted bool
-	// StandIns has the values twice, with different placeholders for the secret ones. It is empty if a values file is private.
-	StandIns [][]byte
-
 	// The remaining fields are set when the release is planned. They hold object names as in a Manifest's key.
 
 	Retained []string // belong to the release although the plan does not list them, such as hooks
@@ -40,11 +35,6 @@ type Release struct {
 	// Provisional lists the objects whose dry run is not conclusive: a hook may delete the live object first, or the
 	// chart looks up something that an earlier step creates.
 	Provisional []string
-
-	// Estimated is set if an untrusted chart may render other objects when it is applied.
-	Estimated bool
-	// Deployed lists the objects of the installed revision.
-	Deployed []string
 
 	// Changes lists the values that differ from those of the installed revision.
 	Changes []Change

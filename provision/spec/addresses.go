@@ -275,7 +275,7 @@ type Loaded struct {
 // LoadAll is Load for several files, in their order. Clusters of which one names another as its peer
 // must have pod, service and host addresses that are apart, and no two may have the same name in one
 // directory, where they would share their state.
-func (ld Loader) LoadAll(paths []string) []Loaded {
+func LoadAll(paths []string) []Loaded {
 	out := make([]Loaded, len(paths))
 	files := make([]*validator, len(paths))
 	var documents []*document
@@ -283,7 +283,7 @@ func (ld Loader) LoadAll(paths []string) []Loaded {
 		out[i].Path = path
 		data, err := readFile(path)
 		if err == nil {
-			d := ld.readDocument(path, data)
+			d := readDocument(path, data)
 			documents = append(documents, d)
 			files[i], err = d.decode()
 		}

@@ -10,19 +10,19 @@ import (
 )
 
 // WithoutBases returns paths without the files that have no cluster name and that another of the files extends.
-func (ld Loader) WithoutBases(paths []string) []string {
+func WithoutBases(paths []string) []string {
 	if len(paths) < 2 {
 		return paths
 	}
 	var bases []*layer
 	for _, path := range paths {
-		if d := ld.peek(path); d != nil {
+		if d := peek(path); d != nil {
 			bases = append(bases, d.layers[:len(d.layers)-1]...)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
 		info, err := os.Stat(path)
-		return err == nil && slices.ContainsFunc(bases, (&layer{info: info}).is) && ld.NameIn(path) == ""
+		return err == nil && slices.ContainsFunc(bases, (&layer{info: info}).is) && NameIn(path) == ""
 	})
 }
 
@@ -44,8 +44,8 @@ func (v *validator) checkNotExtended(documents []*document) {
 
 // IsPartial reports whether a file can only be a base. A file that lacks only its name is not partial: it may be a cluster
 // whose name was deleted by mistake, and must not be skipped silently.
-func (ld Loader) IsPartial(path string) bool {
-	d := ld.peek(path)
+func IsPartial(path string) bool {
+	d := peek(path)
 	if d == nil || d.root == nil || d.root.Kind != yaml.MappingNode {
 		return false
 	}
@@ -59,18 +59,18 @@ func (ld Loader) IsPartial(path string) bool {
 }
 
 // peek reads a spec ahead of Load. It returns nil if that fails, or if the file is a pipe, which can be read only once.
-func (ld Loader) peek(path string) *document {
+func peek(path string) *document {
 	file := &layer{path: path}
 	if file.read() != nil {
 		return nil
 	}
-	return ld.readDocument(path, file.data)
+	return readDocument(path, file.data)
 }
 
 // Bases returns the paths of the spec's bases. Like InheritedFrom, it reads the files again.
 func (c *Cluster) Bases() []string {
 	var paths []string
-	if d := c.Loader.peek(c.File); d != nil {
+	if d := peek(c.File); d != nil {
 		for _, l := range d.layers[:len(d.layers)-1] {
 			paths = append(paths, l.path)
 		}
@@ -88,7 +88,7 @@ func (c *Cluster) InheritedFrom(field string) (base string, line int) {
 
 // Position returns the line of a field, or of the nearest object around it. The file is empty unless it is a base.
 func (c *Cluster) Position(field string) (base string, line int) {
-	d := c.Loader.peek(c.File)
+	d := peek(c.File)
 	if d == nil || d.root == nil {
 		return "", 0
 	}

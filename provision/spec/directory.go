@@ -27,7 +27,7 @@ func HasExtension(path string) bool {
 }
 
 // Find lists the clusters in a directory, without its subdirectories.
-func (ld Loader) Find(dir string) (Directory, error) {
+func Find(dir string) (Directory, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return Directory{}, err
@@ -39,7 +39,7 @@ func (ld Loader) Find(dir string) (Directory, error) {
 			continue
 		}
 		path := cleanPath(dir + "/" + e.Name())
-		isSpec, reason, err := ld.classify(path)
+		isSpec, reason, err := classify(path)
 		if err != nil {
 			return Directory{}, err
 		}
@@ -47,13 +47,13 @@ func (ld Loader) Find(dir string) (Directory, error) {
 			candidates, reasons[path] = append(candidates, path), reason
 		}
 	}
-	remaining := ld.WithoutBases(candidates)
+	remaining := WithoutBases(candidates)
 	out := Directory{HasBases: len(remaining) < len(candidates)}
 	for _, path := range remaining {
 		switch {
 		case reasons[path] != "":
 			out.Skipped = append(out.Skipped, Skipped{path, reasons[path]})
-		case ld.IsPartial(path):
+		case IsPartial(path):
 			out.Skipped, out.HasBases = append(out.Skipped, Skipped{path, unusedBase}), true
 		default:
 			out.Specs = append(out.Specs, path)
@@ -68,7 +68,7 @@ const unusedBase = "it has no metadata.name, and no spec in the directory extend
 var brokenSpec = regexp.MustCompile(`(?ims)^[^#\n]*apiVersion\W+clusterctl\\?/|\bextends["']?\s*:.*\bmetadata\b|\bmetadata\b.*\bextends["']?\s*:`)
 
 // classify reports whether a file is meant to be a spec or a base. If it only resembles one, reason says why it is not.
-func (ld Loader) classify(path string) (isSpec bool, reason string, err error) {
+func classify(path string) (isSpec bool, reason string, err error) {
 	if CheckRegular(path) != nil {
 		return false, "it is not a regular file", nil
 	}
@@ -83,7 +83,7 @@ func (ld Loader) classify(path string) (isSpec bool, reason string, err error) {
 		}
 		return false, err.Error(), nil
 	}
-	syntax := ld.parse(text)
+	syntax := ParseYAML(text)
 	if syntax.Problems == nil && len(syntax.Roots) == 0 { // It may have been truncated or commented out.
 		return false, "it has no content", nil
 	}
@@ -98,7 +98,7 @@ func (ld Loader) classify(path string) (isSpec bool, reason string, err error) {
 			reason = "it has kind " + Kind + ", but its apiVersion is not " + APIVersion
 		case named && fields["kind"] == nil && apiVersion == "":
 			reason = "it has metadata, but neither apiVersion nor extends"
-		case !named && fields["spec"] != nil, fields["extends"] != nil && textOf(valueOf(ld.readDocument(path, text).root, "kind")) == Kind:
+		case !named && fields["spec"] != nil, fields["extends"] != nil && textOf(valueOf(readDocument(path, text).root, "kind")) == Kind:
 			reason = unusedBase
 		case root.Kind != yaml.MappingNode && brokenSpec.Match(text):
 			reason = "it is not a mapping of fields"

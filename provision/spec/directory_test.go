@@ -32,7 +32,7 @@ func TestDirectoryLosesNoSpecSilently(t *testing.T) {
 	maps.Copy(all, specs)
 	all.enter(t)
 	succeed(t, syscall.Mkfifo("pipe.yaml", 0o600))
-	found, err := (spec.Loader{}).Find(".")
+	found, err := spec.Find(".")
 	if want := slices.Sorted(maps.Keys(specs)); err != nil || !slices.Equal(found.Specs, want) {
 		t.Errorf("found %v, want %v; error %v", found.Specs, want, err)
 	}

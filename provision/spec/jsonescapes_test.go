@@ -19,7 +19,7 @@ func TestJSONEscapesAreReadAndFound(t *testing.T) {
 		if err := os.WriteFile(dir+"/a.json", []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if found, err := (Loader{}).Find(dir); err != nil || len(found.Specs) != 1 {
+		if found, err := Find(dir); err != nil || len(found.Specs) != 1 {
 			t.Errorf("%s: found %+v, error %v", content, found, err)
 		}
 	}

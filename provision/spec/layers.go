@@ -54,7 +54,6 @@ func (l *layer) is(other *layer) bool { return os.SameFile(l.info, other.info) }
 
 // document is a cluster's file, merged over its bases.
 type document struct {
-	loader   Loader
 	dir      string     // of the cluster's file
 	root     *yaml.Node // nil if the files cannot be read or merged
 	layers   []*layer   // in the order of merging; the cluster's file is the last
@@ -64,11 +63,11 @@ type document struct {
 }
 
 // readDocument parses a spec file and merges it over its bases.
-func (ld Loader) readDocument(name string, data []byte) *document {
+func readDocument(name string, data []byte) *document {
 	if resolved := cleanPath(name); resolved != filepath.Clean(name) {
 		name = resolved
 	}
-	d := &document{loader: ld, dir: filepath.Dir(name), origin: map[*yaml.Node]*layer{}, removed: map[string]position{}}
+	d := &document{dir: filepath.Dir(name), origin: map[*yaml.Node]*layer{}, removed: map[string]position{}}
 	own := &layer{path: name, dir: ".", data: data}
 	root := d.parse(own)
 	if root == nil || valueOf(root, "extends") == nil && valueOf(root, "remove") == nil {
@@ -106,7 +105,7 @@ func (d *document) reportEntry(l *layer, list string, i int, message string, sug
 
 // parse returns the root of a file as it is written, or nil.
 func (d *document) parse(l *layer) *yaml.Node {
-	syntax := d.loader.parse(l.data)
+	syntax := ParseYAML(l.data)
 	root, problems := syntax.document()
 	if root == nil {
 		if l.base && syntax.Problems == nil && !slices.ContainsFunc(syntax.Roots, func(n *yaml.Node) bool { return !isNull(n) }) {

@@ -21,29 +21,14 @@ import (
 // a tenth of it.
 const MaxSize = 2 << 20
 
-// Loader reads specs and their bases. The zero value parses them in this process.
-type Loader struct {
-	// Parse replaces ParseYAML. It must return the same result whenever it gets the same text.
-	Parse func(text []byte) Syntax
-}
-
-func (ld Loader) parse(text []byte) Syntax {
-	if ld.Parse == nil {
-		return ParseYAML(text)
-	}
-	return ld.Parse(text)
-}
-
 // Load reads, completes and checks the spec file at path. What is wrong in the file comes as one
 // *Error with all problems.
-func Load(path string) (*Cluster, error) { return Loader{}.load(path) }
-
-func (ld Loader) load(path string) (*Cluster, error) {
+func Load(path string) (*Cluster, error) {
 	data, err := readFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return ld.readDocument(path, data).cluster()
+	return readDocument(path, data).cluster()
 }
 
 func readFile(path string) ([]byte, error) {
@@ -55,13 +40,13 @@ func readFile(path string) ([]byte, error) {
 }
 
 // NameIn is the cluster's name in the spec file at path, whatever else is wrong in it; empty: there is none.
-func (ld Loader) NameIn(path string) string {
+func NameIn(path string) string {
 	data, err := readFile(path)
 	if err != nil {
 		return ""
 	}
 	var c struct{ Metadata struct{ Name string } }
-	if root, _ := ld.parse(data).document(); root != nil {
+	if root, _ := ParseYAML(data).document(); root != nil {
 		_ = root.Decode(&c) // what can be read is read
 	}
 	return strings.ToLower(c.Metadata.Name)
@@ -71,7 +56,7 @@ func (ld Loader) NameIn(path string) string {
 // has defaults filled in and names, versions and addresses in one spelling, and passed every
 // check that needs nothing but the file and its bases, which are read relative to name.
 func Parse(name string, data []byte) (*Cluster, error) {
-	return Loader{}.readDocument(name, data).cluster()
+	return readDocument(name, data).cluster()
 }
 
 func (d *document) cluster() (*Cluster, error) {
@@ -91,7 +76,7 @@ func (d *document) decode() (*validator, error) {
 	r := newReader()
 	r.origin = d.origin
 	name := d.layers[len(d.layers)-1].path
-	c := &Cluster{File: name, Path: remedy.Word(name), Hash: d.hash(), Loader: d.loader}
+	c := &Cluster{File: name, Path: remedy.Word(name), Hash: d.hash()}
 	r.value(nil, root, reflect.ValueOf(c).Elem(), fieldInfo{})
 	c.Origins, c.Warnings = r.origins(name), r.warnings
 	problems = append(problems, explainFormat(r.problems, root)...)

@@ -14,7 +14,7 @@ func MergedText(t *testing.T, base string) string {
 	if err := errors.Join(os.MkdirAll("base", 0o755), os.WriteFile("base/base.yaml", []byte(base), 0o644)); err != nil {
 		t.Fatal(err)
 	}
-	d := (Loader{}).readDocument("dev.yaml", []byte("extends: base/base.yaml"))
+	d := readDocument("dev.yaml", []byte("extends: base/base.yaml"))
 	text, err := yaml.Marshal(d.root)
 	if err != nil || len(d.problems) > 0 {
 		t.Fatal(err, d.problems)

@@ -99,7 +99,7 @@ func TestMergingRandomBasesFollowsTheDocumentedRules(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		d := (Loader{}).readDocument("dev.yaml", encode(top))
+		d := readDocument("dev.yaml", encode(top))
 		if len(d.problems) > 0 {
 			t.Fatalf("seed %d: %v", seed, d.problems)
 		}

@@ -59,7 +59,7 @@ func TestPeersMustBeApart(t *testing.T) {
 		"same name": {[]string{named("a", ""), named("A", apart)}, []string{"metadata.name: a is also the name of the cluster in"}, "give each cluster a unique name"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			loaded := (spec.Loader{}).LoadAll(files(t, c.texts...))
+			loaded := spec.LoadAll(files(t, c.texts...))
 			if loaded[0].Err != nil {
 				t.Fatal(loaded[0].Err)
 			}

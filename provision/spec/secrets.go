@@ -1,12 +1,11 @@
 package spec
 
 import (
-	"regexp"
+	"maps"
+	"reflect"
+	"slices"
 	"strings"
 )
-
-// privateScope matches the scope of a host file that is secret, or whose mode does not let others read it.
-var privateScope = regexp.MustCompile(` (Secret=true|Mode=\d+[0-3])\b`)
 
 // SecretInput is an environment variable or a file from which commands read a secret of the spec.
 type SecretInput struct {
@@ -17,15 +16,22 @@ type SecretInput struct {
 
 // SecretInputs returns the secrets that a machine needs to apply the spec. One can appear several times.
 func (c *Cluster) SecretInputs() (out []SecretInput) {
-	for _, u := range c.uses() {
-		sshKey := strings.HasSuffix(u.field, ".keyPath") && u.field != "spec.bundle.keyPath"
-		switch {
-		case u.effect == readsVariable:
-			out = append(out, SecretInput{Field: u.field, Variable: u.value[strings.LastIndex(u.value, "=")+1:]})
-		case u.effect == readsFile && (u.secret || sshKey || privateScope.MatchString(u.scope)):
-			out = append(out, SecretInput{Field: u.field, Path: u.value})
+	contents := c.SecretHostContents()
+	eachSetField(reflect.ValueOf(c), "", func(path string, f reflect.StructField, value reflect.Value) {
+		secret := Sensitivity(f.Tag.Get("sensitive")) == SecretSource
+		sshKey := f.Name == "KeyPath" && path != "spec.bundle.keyPath"
+		hostSource := f.Name == "Source" && slices.ContainsFunc(contents, func(content FileContent) bool { return content.Source == value.String() })
+		switch variables, several := reflect.TypeAssert[map[string]string](value); {
+		case secret && several:
+			for _, name := range slices.Sorted(maps.Values(variables)) {
+				out = append(out, SecretInput{Field: path, Variable: name})
+			}
+		case secret && strings.HasSuffix(f.Name, "Variable"):
+			out = append(out, SecretInput{Field: path, Variable: value.String()})
+		case secret, sshKey, hostSource:
+			out = append(out, SecretInput{Field: path, Path: value.String()})
 		}
-	}
+	})
 	for h := range c.hosts() {
 		if h.SudoPassword {
 			return append(out, SecretInput{Field: "sudoPassword", Variable: "CLUSTERCTL_SUDO_PASSWORD"})

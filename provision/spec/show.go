@@ -27,7 +27,7 @@ func Show(path string, options ShowOptions) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := Loader{}.readDocument(path, data)
+	d := readDocument(path, data)
 	v, err := d.decode()
 	if err != nil {
 		return nil, err

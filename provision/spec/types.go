@@ -27,15 +27,10 @@ type Cluster struct {
 	File string `json:"-"`
 	Path string `json:"-"`
 	Hash string `json:"-"`
-	// Loader has read the spec, and reads it again to locate a field.
-	Loader Loader `json:"-"`
 	// HubbleRenewalPending is set for a run that must not yet give the Cilium preset that default.
 	HubbleRenewalPending bool `json:"-"`
 	// PresentSchedulable is the value of a running cluster; see PlanesSchedulable.
 	PresentSchedulable *bool `json:"-"`
-	// TrustedFile and Review are set by LoadUntrusted.
-	TrustedFile string  `json:"-"`
-	Review      *Review `json:"-"`
 	// Origins has FILE:LINE by field path if the spec has bases.
 	Origins map[string]string `json:"-"`
 	// Warnings lists valid values that may not mean what their author meant.

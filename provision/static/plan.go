@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
@@ -85,7 +86,7 @@ func sshOf(s *spec.Cluster, h spec.Host) inventory.SSH {
 	if route.Bastion == nil && route.ProxyCommand == nil {
 		route = shared
 	}
-	out.Proxy = inventory.NewProxy(route.ProxyCommand, s.CommandDir())
+	out.Proxy = inventory.NewProxy(route.ProxyCommand, filepath.Dir(s.File))
 	if b := route.Bastion; b != nil {
 		out.Bastion = &inventory.SSH{
 			Address:        b.Address,

@@ -69,11 +69,7 @@ func gitBeside(ctx context.Context, file string, args ...string) (string, error)
 }
 
 // checkoutRoot returns the nearest directory at or above dir that contains .git, a name that Git never checks out.
-// With a trusted checkout, the search starts at the working directory, because all files below it are under review.
 func checkoutRoot(dir string) (string, error) {
-	if os.Getenv(trustedCheckoutVariable) != "" {
-		dir = "."
-	}
 	dir, err := filepath.Abs(dir)
 	if err == nil {
 		dir, err = filepath.EvalSymlinks(dir)

@@ -101,7 +101,7 @@ func (o pipelineOptions) needs(streams Streams) (pipeline.Needs, error) {
 		return pipeline.Needs{}, err
 	}
 	var specs []*spec.Cluster
-	for _, l := range specLoader().LoadAll(paths) {
+	for _, l := range spec.LoadAll(paths) {
 		if l.Err != nil {
 			return pipeline.Needs{}, l.Err
 		}

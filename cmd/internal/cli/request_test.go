@@ -22,7 +22,7 @@ func init() {
 	}
 }
 
-// request is a checkout with the spec clusters/dev.yaml, in the working directory of a guarded plan job.
+// request is a checkout with the spec clusters/dev.yaml, in the working directory.
 type request struct {
 	*testing.T
 	hosts  *sim.Cluster
@@ -37,9 +37,6 @@ func newRequest(t *testing.T) *request {
 	r := &request{T: t, hosts: empty.hosts, spec: empty.text, marker: filepath.Join(t.TempDir(), "marker")}
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	enterFiles(t, map[string]string{"clusters/dev.yaml": r.spec})
-	trusted := t.TempDir()
-	noError(t, os.CopyFS(trusted, os.DirFS(".")))
-	t.Setenv(trustedCheckoutVariable, trusted)
 	r.shell("git init --quiet && git add . && git -c user.name=x -c user.email=x@example.com commit --quiet --message spec")
 	return r
 }
@@ -103,91 +100,8 @@ func TestCommittedGitDirectoryRunsNoProgram(t *testing.T) {
 	r.write("clusters/config", fmt.Sprintf("[core]\nrepositoryformatversion = 0\nbare = false\nworktree = .\nfsmonitor = \": >%s #\"\n", r.marker))
 	head, err := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").Output()
 	noError(t, err)
-	for i, trusted := range []string{os.Getenv(trustedCheckoutVariable), ""} {
-		t.Setenv(trustedCheckoutVariable, trusted)
-		r.expect("up clusters/dev.yaml --yes", exitDone, "")
-		r.expect("history clusters/dev.yaml -o json", exitDone, strings.TrimSpace(string(head)))
-		r.write("clusters/dev.yaml", strings.Replace(r.spec, "maxPods: 110", fmt.Sprint("maxPods: ", 111+i), 1))
-		r.expect("plan clusters/dev.yaml", exitDone, "maxPods")
-	}
-}
-
-func TestRequestReadsNoPrivateFile(t *testing.T) {
-	const private = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: swordfish}\n"
-	addChart := func(r *request, dir string) {
-		r.write("clusters/dev.yaml", strings.Replace(r.spec, "{metrics: none}", "{metrics: none, charts: [{name: app, chart: "+dir+"}]}", 1))
-		r.write(filepath.Join("clusters", dir, "Chart.yaml"), "apiVersion: v2\nname: app\nversion: 1.0.0\n")
-	}
-	for name, c := range map[string]struct {
-		prepare func(r *request, outside string)
-		code    int
-		says    string
-	}{
-		"base of one of several specs": {func(r *request, outside string) {
-			r.write(outside+"/base.yaml", "swordfish: a\n")
-			r.write("clusters/other.yaml", "extends: "+outside+"/base.yaml\nmetadata: {name: other}\n")
-		}, exitUsage, "extends reads"},
-		"link beyond PATH_MAX": {func(r *request, outside string) {
-			r.write(outside+"/a.yaml", private)
-			deep := strings.Repeat(strings.Repeat("d", 200)+"/", 12)
-			r.shell(fmt.Sprintf("cd clusters; mkdir -p %[1]s; ln -s %[1]s one; mkdir -p one/%[1]s; ln -s %[1]s one/two; ln -s %[2]s/a.yaml one/two/a.yaml", deep, outside))
-			r.write("clusters/dev.yaml", strings.Replace(r.spec, "{metrics: none}", "{metrics: none, manifests: [{name: app, path: one/two/a.yaml}]}", 1))
-		}, exitUsage, "manifests.path reads"},
-		"kustomization": {func(r *request, _ string) {
-			r.write("base/.clusterctl/a.yaml", private)
-			r.write("base/kustomization.yaml", "resources: [.clusterctl/a.yaml]")
-			r.addKustomization("resources: [../../base]")
-		}, exitUsage, "which is not one of the checkout's own files copy what it needs into the checkout"},
-		"chart around the Git directory": {func(r *request, _ string) {
-			r.write(".git/a.yaml", private)
-			r.write("templates/a.yaml", `{{ .Files.Get ".git/a.yaml" }}`)
-			addChart(r, "..")
-		}, exitUsage, "which is not one of the checkout's own files"},
-		"link in a chart": {func(r *request, outside string) {
-			r.write(outside+"/a.yaml", private)
-			addChart(r, "./app")
-			r.shell("mkdir clusters/more; ln -s ../more clusters/app/templates; ln -s " + outside + "/a.yaml clusters/more")
-		}, exitUsage, "which is not one of the checkout's own files"},
-		"link among manifests": {func(r *request, outside string) {
-			r.write(outside+"/a.yaml", private)
-			r.write("clusters/dev.yaml", strings.Replace(r.spec, "{metrics: none}", "{metrics: none, manifests: [{name: app, path: app}]}", 1))
-			r.shell("mkdir clusters/app; ln -s " + outside + "/a.yaml clusters/app")
-		}, exitUsage, "which is not one of the checkout's own files"},
-		"field of a base": {func(r *request, outside string) {
-			r.write(outside+"/base.yaml", "extends: swordfish.yaml\n")
-			r.write("clusters/other.yaml", "extends: "+outside+"/base.yaml\nmetadata: {name: other}\n")
-		}, exitUsage, "extends reads"},
-		"values file of the job": {func(r *request, outside string) {
-			r.write(outside+"/values.yaml", "name: swordfish\n")
-			r.write("clusters/app/templates/a.yaml", strings.Replace(private, "swordfish", "'{{ .Values.name }}'", 1))
-			addChart(r, "./app")
-			r.shell("sed -i 's|chart: ./app|&, valuesFiles: [" + outside + "/values.yaml]|' clusters/dev.yaml; cp clusters/dev.yaml $" + trustedCheckoutVariable + "/clusters")
-		}, exitDone, "a values file is not one of the checkout's own files"},
-		"schema": {func(r *request, outside string) {
-			r.write(outside+"/a.json", `{"required": ["swordfish"]}`)
-			r.write("clusters/app/values.schema.json", `{"$ref": "file://`+outside+`/a.json"}`)
-			addChart(r, "./app")
-		}, exitDone, ""},
-		"self-contained schema": {func(r *request, _ string) {
-			r.write("clusters/app/values.schema.json", `{"$schema": "http://json-schema.org/draft-07/schema#", "required": ["size"]}`)
-			addChart(r, "./app")
-		}, exitUsage, "missing property 'size'"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRequest(t)
-			c.prepare(r, t.TempDir())
-			if said := r.expect("plan clusters --full", c.code, c.says); strings.Contains(said, "swordfish") {
-				t.Errorf("the plan shows the private file:\n%s", said)
-			}
-		})
-	}
-}
-
-func TestValidationOfARequestReadsNoPrivateFile(t *testing.T) {
-	r, outside := newRequest(t), t.TempDir()
-	r.write(outside+"/base.yaml", "apiVersion: swordfish\n")
-	r.write("clusters/other.yaml", "extends: "+outside+"/base.yaml\nmetadata: {name: other}\n")
-	if said := r.expect("spec validate clusters/other.yaml", exitUsage, "extends reads"); strings.Contains(said, "swordfish") {
-		t.Errorf("the error shows the private file:\n%s", said)
-	}
+	r.expect("up clusters/dev.yaml --yes", exitDone, "")
+	r.expect("history clusters/dev.yaml -o json", exitDone, strings.TrimSpace(string(head)))
+	r.write("clusters/dev.yaml", strings.Replace(r.spec, "maxPods: 110", "maxPods: 111", 1))
+	r.expect("plan clusters/dev.yaml", exitDone, "maxPods")
 }

@@ -20,15 +20,7 @@ func (r *request) addFiles() map[string]string {
 	return files
 }
 
-func TestGuardedPlanReadsFilesAsUpDoes(t *testing.T) {
-	r := newRequest(t)
-	r.addFiles()
-	r.expect("plan clusters/dev.yaml --out plan.json", exitDone, "")
-	r.trusted("up clusters/dev.yaml --yes --plan plan.json", exitDone, "")
-	r.expect("plan clusters/dev.yaml --detailed-exitcode", exitDone, "")
-}
-
-func TestGuardedPlanReportsFilePositions(t *testing.T) {
+func TestPlanReportsFilePositions(t *testing.T) {
 	r := newRequest(t)
 	valid := r.addFiles()
 	for _, c := range []struct{ file, text, says string }{

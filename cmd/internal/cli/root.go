@@ -112,11 +112,12 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 		all = append(all, &clusterOptions{streams: s, log: log, filter: s.filter, publisher: release.Published()})
 		return all[len(all)-1]
 	}
-	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		cmd.SetContext(timescale.NewContext(cmd.Context()))
 		for _, o := range all {
 			o.ctx, o.invocation = cmd.Context(), strings.Join(strings.Fields(cmd.CommandPath())[1:], " ")
 		}
+		return refuseTrustedCheckout()
 	}
 	group("Daily use:", newPlanCommand(o()), newUpCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newKubectlCommand(o()))
 	group("Lifecycle:", newUpgradeCommand(o()), newRebootCommand(o()), newReplaceCommand(o()), newAdoptCommand(o()), newPauseCommand(o()), newDownCommand(o()))

@@ -10,7 +10,6 @@ import (
 
 func TestSavedPlanCoversEveryCommand(t *testing.T) {
 	r := newRequest(t)
-	t.Setenv(trustedCheckoutVariable, "")
 	proxy := "user: root, proxyCommand: [touch, " + r.marker + "]"
 	r.expect("plan clusters --out plan.json", exitDone, "")
 	r.write("clusters/dev.yaml", strings.Replace(r.spec, "user: root", proxy, 1))
@@ -35,7 +34,6 @@ func TestSavedPlanCoversEveryCommand(t *testing.T) {
 
 func TestSpecHashTestsNoGuessOfAnInlineSecret(t *testing.T) {
 	r := newRequest(t)
-	t.Setenv(trustedCheckoutVariable, "")
 	withSecret := func(text, secret string) string {
 		return text + "  host: {files: [{path: /etc/license, content: " + secret + ", secret: true}]}\n"
 	}

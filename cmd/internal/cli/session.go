@@ -102,7 +102,7 @@ func (o *clusterOptions) checked(s *session, err error) (*session, error) {
 
 // openUnchecked is open for commands that must work while the state is not where the spec says.
 func (o *clusterOptions) openUnchecked(path string) (*session, error) {
-	c, invalid := loadSpec(path)
+	c, invalid := spec.Load(path)
 	if c = cmp.Or(c, spec.Inspectable(invalid)); c == nil {
 		return nil, invalid
 	}
@@ -195,44 +195,6 @@ func (o *clusterOptions) notice(host, text string) {
 		to = view.Notes(o.streams.Err, o.format)
 	}
 	to.Emit(event.Event{Kind: event.Note, Host: host, Text: o.filter.Message(text)})
-}
-
-// trustedCheckoutVariable names a reviewed version of the working directory, which limits what a spec may run, read and send.
-const trustedCheckoutVariable = "CLUSTERCTL_TRUSTED_CHECKOUT"
-
-// specLoader returns a Loader that parses specs in the interpreter if they are under review.
-func specLoader() spec.Loader {
-	if os.Getenv(trustedCheckoutVariable) != "" {
-		return source.IsolatedLoader()
-	}
-	return spec.Loader{}
-}
-
-// loadSpec reads the spec of a command that connects to a cluster.
-func loadSpec(path string) (*spec.Cluster, error) {
-	if checkout := os.Getenv(trustedCheckoutVariable); checkout != "" {
-		return specLoader().LoadUntrusted(path, checkout)
-	}
-	return spec.Load(path)
-}
-
-// loadSpecs is loadSpec for several specs, which it also checks against each other. It does not load a spec that the guard refuses.
-func loadSpecs(paths []string) []spec.Loaded {
-	checkout, loader := os.Getenv(trustedCheckoutVariable), specLoader()
-	out := make([]spec.Loaded, len(paths))
-	var accepted []string
-	for i, path := range paths {
-		if out[i].Path = path; checkout != "" {
-			out[i].Err = loader.CheckUntrusted(path, checkout)
-		}
-		if out[i].Err == nil {
-			accepted = append(accepted, path)
-		}
-	}
-	for _, loaded := range loader.LoadAll(accepted) {
-		out[slices.Index(paths, loaded.Path)] = loaded
-	}
-	return out
 }
 
 func (s *session) chooseProvider() error {

@@ -49,7 +49,7 @@ func specPaths(args []string, note func(string)) ([]string, error) {
 			return nil, usagef("%s is listed twice", sorted[i])
 		}
 	}
-	if clusters := specLoader().WithoutBases(out); len(clusters) > 0 { // Bases in a cycle extend each other.
+	if clusters := spec.WithoutBases(out); len(clusters) > 0 { // Bases in a cycle extend each other.
 		return clusters, nil
 	}
 	return out, nil
@@ -57,7 +57,7 @@ func specPaths(args []string, note func(string)) ([]string, error) {
 
 // specsIn searches a directory, and warns about the files that it skips.
 func specsIn(dir string, note func(string)) (spec.Directory, error) {
-	found, err := specLoader().Find(dir)
+	found, err := spec.Find(dir)
 	if err != nil {
 		return found, usagef("cannot read specs: %w", err)
 	}
@@ -89,11 +89,7 @@ func (o *clusterOptions) each(ctx context.Context, args []string, table view.Clu
 	if len(paths) == 1 {
 		s, err := o.open(paths[0])
 		if err != nil {
-			name := paths[0]
-			if os.Getenv(trustedCheckoutVariable) == "" { // Otherwise, the path may be a link that the guard has refused.
-				name = cmp.Or(specLoader().NameIn(name), name)
-			}
-			return o.notPlanned(name, withSpecPath(err, paths[0]))
+			return o.notPlanned(cmp.Or(spec.NameIn(paths[0]), paths[0]), withSpecPath(err, paths[0]))
 		}
 		return do(ctx, s)
 	}
@@ -102,7 +98,7 @@ func (o *clusterOptions) each(ctx context.Context, args []string, table view.Clu
 	}
 	o.outcome.several = true
 	o.prompts() // made here, before clusters ask side by side
-	loaded := loadSpecs(paths)
+	loaded := spec.LoadAll(paths)
 	results := make([]view.ClusterResult, len(paths))
 	errs := make([]error, len(paths))
 	var mu sync.Mutex // of the streams

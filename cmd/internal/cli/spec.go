@@ -77,7 +77,7 @@ func (o specInitOptions) run(streams Streams) error {
 	if err := createFile(o.file, text); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(streams.Err, "Wrote the spec of cluster %s to %s.\nNext, %s\n", specLoader().NameIn(o.file), o.file,
+	_, err = fmt.Fprintf(streams.Err, "Wrote the spec of cluster %s to %s.\nNext, %s\n", spec.NameIn(o.file), o.file,
 		remedy.Textf("review the file, then create the cluster: clusterctl up %s", remedy.Word(o.file)))
 	return err
 }
@@ -156,7 +156,7 @@ func validateSpecs(streams Streams, format view.Format, args []string) error {
 	}
 	answer := SpecCheck{Schema: "v1", Valid: true, Files: []SpecFileCheck{}}
 	var errs []error
-	for _, loaded := range loadSpecs(paths) {
+	for _, loaded := range spec.LoadAll(paths) {
 		if c := cmp.Or(loaded.Cluster, spec.Inspectable(loaded.Err)); c != nil {
 			streams.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
 			addPresetWarnings(c)

@@ -184,7 +184,7 @@ func (o *clusterOptions) upgrade(ctx context.Context, path string, f *upgradeFla
 
 // openUpgrade opens a spec with what the flags say instead of it; version empty: the spec's.
 func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version string) (*session, error) {
-	c, err := loadSpec(path)
+	c, err := spec.Load(path)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ func TestReleasedStateOpensAfterOneReview(t *testing.T) {
 		for _, form := range []string{"plain", "sealed"} {
 			path := filepath.Join(t.TempDir(), "cluster.yaml")
 			must(t, os.WriteFile(path, []byte(text), 0o600))
-			must(t, os.CopyFS(state.Open(path, (spec.Loader{}).NameIn(path)).Path(), os.DirFS(form)))
+			must(t, os.CopyFS(state.Open(path, spec.NameIn(path)).Path(), os.DirFS(form)))
 			run := func(want int, command string) string {
 				t.Helper()
 				var out bytes.Buffer

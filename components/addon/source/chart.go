@@ -38,12 +38,19 @@ func (r Reader) chart(ctx context.Context, c spec.Chart) ([]resource.Resource, e
 	if err != nil {
 		return nil, err
 	}
-	content, err := r.unpack(ctx, c, release.Redacted)
+	loaded, err := r.load(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	release.Chart, release.Files = content.Name, content.Files
-	crds, err := r.foundations(content.CRDs)
+	release.Chart = loaded.Name() + "-" + loaded.Metadata.Version
+	for _, f := range loaded.Raw {
+		release.Files = append(release.Files, resource.ChartFile{Name: f.Name, Data: f.Data})
+	}
+	slices.SortFunc(release.Files, func(a, b resource.ChartFile) int { return cmp.Compare(a.Name, b.Name) })
+	if err := r.installable(loaded, c, release.Redacted); err != nil {
+		return nil, err
+	}
+	crds, err := foundations(loaded)
 	if err != nil {
 		return nil, err
 	}
@@ -62,89 +69,37 @@ func (r Reader) chart(ctx context.Context, c spec.Chart) ([]resource.Resource, e
 	return append(out, release), err
 }
 
-// chartTask is a chart to unpack and check.
-type chartTask struct {
-	Path       string
-	Archive    []byte // of a remote chart
-	Kubernetes string
-	Values     []byte // JSON
-}
-
-// chartContent is the result of a chartTask.
-type chartContent struct {
-	Name        string               // with the version
-	Files, CRDs []resource.ChartFile // sorted by name
-}
-
-// unpack loads a chart. The interpreter loads a chart that is under review.
-func (r Reader) unpack(ctx context.Context, c spec.Chart, valuesJSON []byte) (out chartContent, err error) {
-	t := chartTask{Path: spec.JoinPath(r.Dir, c.Chart), Kubernetes: r.Kubernetes, Values: valuesJSON}
+func (r Reader) load(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
 	if c.IsRemote() {
-		t.Archive, err = r.download(ctx, c)
-	} else {
-		err = checkLocalChart(t.Path)
+		archive, err := r.download(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		return loader.LoadArchive(bytes.NewReader(archive))
 	}
-	switch {
-	case err != nil:
-		return out, err
-	case r.Review == nil:
-		return t.run(loader.Load)
-	case c.IsRemote():
-		return interpret[chartContent](ctx, task{Untrusted: true, Chart: &t}, nil)
-	}
-	return interpret[chartContent](ctx, task{Untrusted: true, Chart: &t}, r.filesFor(t.Path))
-}
-
-func checkLocalChart(path string) error {
+	path := spec.JoinPath(r.Dir, c.Chart)
 	switch info, err := os.Stat(path); {
 	case errors.Is(err, fs.ErrNotExist):
-		return remedy.With(fmt.Errorf("the local path %q does not exist", path), "for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\"")
-	case err == nil && !info.IsDir(): // Helm checks the files in a directory.
-		return spec.CheckRegular(path)
+		return nil, remedy.With(fmt.Errorf("the local path %q does not exist", path), "for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\"")
+	case err == nil && info.IsDir():
+		return loader.LoadDir(path)
 	}
-	return nil
-}
-
-func (t chartTask) run(loadPath func(string) (*chart.Chart, error)) (out chartContent, err error) {
-	var loaded *chart.Chart
-	if t.Archive != nil {
-		loaded, err = loader.LoadArchive(bytes.NewReader(t.Archive))
-	} else {
-		loaded, err = loadPath(t.Path)
+	if err := spec.CheckRegular(path); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		return out, err
-	}
-	out.Name = loaded.Name() + "-" + loaded.Metadata.Version
-	for _, f := range loaded.Raw {
-		out.Files = append(out.Files, resource.ChartFile{Name: f.Name, Data: f.Data})
-	}
-	if err := t.installable(loaded); err != nil {
-		return out, err
-	}
-	for _, f := range loaded.CRDObjects() {
-		text, err := spec.DecodeText(f.File.Data)
-		if err != nil {
-			return out, fmt.Errorf("%s: %w", f.Filename, err)
-		}
-		out.CRDs = append(out.CRDs, resource.ChartFile{Name: f.Filename, Data: text})
-	}
-	byName := func(a, b resource.ChartFile) int { return cmp.Compare(a.Name, b.Name) }
-	slices.SortFunc(out.Files, byName)
-	slices.SortFunc(out.CRDs, byName)
-	return out, nil
+	return loader.LoadFile(path)
 }
 
 // installable removes the subcharts that the values disable, and checks what remains.
-func (t chartTask) installable(loaded *chart.Chart) error {
+func (r Reader) installable(loaded *chart.Chart, c spec.Chart, valuesJSON []byte) error {
 	if loaded.Metadata.Type == "library" {
 		return errors.New("a library chart cannot be installed")
 	}
-	if wants := loaded.Metadata.KubeVersion; wants != "" && !chartutil.IsCompatibleRange(wants, t.Kubernetes) {
-		return fmt.Errorf("the chart requires Kubernetes %s, but the spec has %s", wants, t.Kubernetes)
+	if wants := loaded.Metadata.KubeVersion; wants != "" && !chartutil.IsCompatibleRange(wants, r.Kubernetes) {
+		return fmt.Errorf("the chart requires Kubernetes %s, but the spec has %s", wants, r.Kubernetes)
 	}
 	var values map[string]any
-	if err := json.Unmarshal(t.Values, &values); err != nil {
+	if err := json.Unmarshal(valuesJSON, &values); err != nil {
 		return err
 	}
 	if err := chartutil.ProcessDependencies(loaded, values); err != nil {
@@ -158,19 +113,29 @@ func (t chartTask) installable(loaded *chart.Chart) error {
 	}
 	if len(missing) > 0 {
 		return remedy.With(fmt.Errorf("dependencies are missing from the chart's charts/ subdirectory: %s", strings.Join(missing, ", ")),
-			"download them: helm dependency build %s", t.Path)
+			"download them: helm dependency build %s", spec.JoinPath(r.Dir, c.Chart))
 	}
 	return nil
 }
 
 // foundations returns the objects in crds/ of a chart and of those that it depends on.
-func (r Reader) foundations(files []resource.ChartFile) ([]object, error) {
-	if len(files) == 0 {
-		return nil, nil
+func foundations(loaded *chart.Chart) ([]object, error) {
+	files := loaded.CRDObjects()
+	slices.SortFunc(files, func(a, b chart.CRD) int { return cmp.Compare(a.Filename, b.Filename) })
+	var out []object
+	for _, f := range files {
+		text, err := spec.DecodeText(f.File.Data)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", f.Filename, err)
+		}
+		objects, err := parseFile(f.Filename, text)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range objects {
+			o.turn, o.spare = foundation, true
+			out = append(out, o)
+		}
 	}
-	out, err := r.objects(manifestsTask{Files: files})
-	for i := range out {
-		out[i].turn, out[i].spare = foundation, true
-	}
-	return out, err
+	return out, nil
 }

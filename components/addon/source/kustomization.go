@@ -27,10 +27,10 @@ func isKustomization(name string) bool {
 	return slices.Contains(konfig.RecognizedKustomizationFileNames(), name)
 }
 
-// kustomized returns the objects of the kustomization in a directory. The interpreter builds every kustomization, because
+// kustomizedObjects returns the objects of the kustomization in a directory. The interpreter builds every kustomization, because
 // kustomize has no option that keeps it from running Git or sending HTTP requests.
-func (r Reader) kustomized(named, dir string) ([]object, error) {
-	built, err := interpret[kustomized](context.Background(), task{Untrusted: r.Review != nil, Kustomization: dir}, r.filesFor(named))
+func kustomizedObjects(dir string) ([]object, error) {
+	built, err := interpret(context.Background(), dir)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", dir, err)

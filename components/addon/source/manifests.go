@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -51,65 +49,37 @@ func (r Reader) manifests(path string) ([]object, error) {
 	}
 	switch {
 	case slices.ContainsFunc(names, isKustomization):
-		return r.kustomized(path, dir)
+		return kustomizedObjects(dir)
 	case slices.Contains(names, "Chart.yaml"):
 		return nil, remedy.With(errors.New(dir+" is a Helm chart"), "list it in spec.addons.charts")
 	}
-	var files []resource.ChartFile
+	var out []object
 	for _, name := range names {
 		if info.IsDir() && !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) {
 			continue
-		}
-		if !r.Review.AllowsManifest(path, filepath.Join(dir, name)) {
-			return nil, privateFileError(filepath.Join(dir, name))
 		}
 		text, err := spec.ReadText(filepath.Join(dir, name))
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, resource.ChartFile{Name: filepath.Join(dir, name), Data: text})
-	}
-	return r.objects(manifestsTask{Files: files, Strict: true})
-}
-
-// manifestsTask is the text of files to parse.
-type manifestsTask struct {
-	Files  []resource.ChartFile
-	Strict bool // validate the objects
-}
-
-// parsedObject is one result of a manifestsTask.
-type parsedObject struct {
-	At      string
-	Content *unstructured.Unstructured
-}
-
-func (r Reader) objects(t manifestsTask) ([]object, error) {
-	parsed, err := parse[[]parsedObject](r, task{Manifests: &t})
-	out := make([]object, len(parsed))
-	for i, p := range parsed {
-		out[i] = object{Unstructured: p.Content, at: p.At}
-	}
-	return out, err
-}
-
-func (t manifestsTask) run() (out []parsedObject, err error) {
-	for _, f := range t.Files {
-		if err := spec.CheckAliases(f.Name, f.Data); err != nil {
-			return nil, err
-		}
-		objects, err := documents(f.Name, f.Data)
-		if err == nil && t.Strict {
+		objects, err := parseFile(filepath.Join(dir, name), text)
+		if err == nil {
 			err = validate(objects)
 		}
 		if err != nil {
 			return nil, err
 		}
-		for _, o := range objects {
-			out = append(out, parsedObject{o.at, o.Unstructured})
-		}
+		out = append(out, objects...)
 	}
 	return out, nil
+}
+
+// parseFile is documents with the limits on YAML aliases.
+func parseFile(name string, text []byte) ([]object, error) {
+	if err := spec.CheckAliases(name, text); err != nil {
+		return nil, err
+	}
+	return documents(name, text)
 }
 
 // filesOf returns the names of the files in a folder, sorted.

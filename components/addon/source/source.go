@@ -33,13 +33,11 @@ type Reader struct {
 	Before []resource.Resource
 	// PodSecurity has the levels that the spec sets, by namespace.
 	PodSecurity map[string]string
-	// Review is set if the files are under review.
-	Review *spec.Review
 }
 
 // ReaderOf returns a Reader for the files that a spec names.
 func ReaderOf(c *spec.Cluster) Reader {
-	return Reader{Dir: filepath.Dir(c.File), Kubernetes: c.Spec.Kubernetes.Version, Review: c.Review}
+	return Reader{Dir: filepath.Dir(c.File), Kubernetes: c.Spec.Kubernetes.Version}
 }
 
 // object is an object of the API on its way to a resource.

@@ -3,11 +3,8 @@ package source
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"slices"
 	"text/template"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
 	"helm.sh/helm/v4/pkg/chart/common"
 	"helm.sh/helm/v4/pkg/chart/common/util"
 	"helm.sh/helm/v4/pkg/chart/loader/archive"
@@ -43,7 +40,7 @@ func (t Templates) Load() (*chart.Chart, common.Values, error) {
 	return loaded, values, err
 }
 
-// Render returns the output of each template of a trusted chart. funcs replace Helm's functions.
+// Render returns the output of each template of the chart. funcs replace Helm's functions.
 func (t Templates) Render(ctx context.Context, funcs template.FuncMap) (map[string]string, error) {
 	loaded, values, err := t.Load()
 	if err != nil {
@@ -61,36 +58,4 @@ func (t Templates) Render(ctx context.Context, funcs template.FuncMap) (map[stri
 		return nil, err
 	}
 	return engine.Engine{CustomTemplateFuncs: funcs}.RenderWithContext(ctx, loaded, input)
-}
-
-// Preview is the output of an untrusted chart.
-type Preview struct {
-	Files    map[string]string // by template
-	LookedUp bool              // a template called lookup, which found nothing
-	Failure  string            // Helm's error
-}
-
-// Preview renders an untrusted chart in the interpreter. An error means that the interpreter failed, not the chart.
-func (t Templates) Preview(ctx context.Context) (Preview, error) {
-	return interpret[Preview](ctx, task{Untrusted: true, Templates: &t}, nil)
-}
-
-func (t Templates) preview() (out Preview, err error) {
-	if loaded, _, err := t.Load(); err == nil && refersOutside(loaded) {
-		t.SkipSchema = true
-	}
-	lookup := func(_, _, _, _ string) (map[string]any, error) {
-		out.LookedUp = true
-		return map[string]any{}, nil
-	}
-	if out.Files, err = t.Render(context.Background(), template.FuncMap{"lookup": lookup}); err != nil {
-		out.Failure = err.Error()
-	}
-	return out, nil
-}
-
-// refersOutside reports whether the values schema of a chart or a subchart needs a file or a URL that it cannot load.
-func refersOutside(c *chart.Chart) bool {
-	_, outside := errors.AsType[*jsonschema.LoadURLError](util.ValidateAgainstSingleSchema(nil, c.Schema))
-	return outside || slices.ContainsFunc(c.Dependencies(), refersOutside)
 }

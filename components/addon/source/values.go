@@ -34,25 +34,8 @@ func (r Reader) release(c spec.Chart) (out resource.Release, err error) {
 	if out.Redacted, err = withSecrets(c, merged, placeholder); err != nil {
 		return out, err
 	}
-	if out.Untrusted = r.Review != nil; out.Untrusted && len(r.PrivateValuesFiles(c)) == 0 {
-		other, err := withSecrets(c, merged, func(name string) string { return "other " + placeholder(name) })
-		if err != nil {
-			return out, err
-		}
-		out.StandIns = [][]byte{out.Redacted, other}
-	}
 	out.Values, err = withSecrets(c, merged, r.secret)
 	return out, err
-}
-
-// PrivateValuesFiles returns the values files of a chart under review that are not among the checkout's own files.
-func (r Reader) PrivateValuesFiles(c spec.Chart) (out []string) {
-	for _, name := range c.ValuesFiles {
-		if r.Review.IsPrivate(spec.JoinPath(r.Dir, name)) {
-			out = append(out, name)
-		}
-	}
-	return out
 }
 
 // values merges the values files of a chart as Helm does, and then the inline values like one more file.
@@ -64,7 +47,7 @@ func (r Reader) values(c spec.Chart) (map[string]any, error) {
 		if err != nil {
 			return nil, err
 		}
-		values, err := parse[map[string]any](r, task{Values: &resource.ChartFile{Name: path, Data: text}})
+		values, err := parseValues(resource.ChartFile{Name: path, Data: text})
 		if err != nil {
 			return nil, err
 		}

@@ -3,7 +3,6 @@ package helm
 import (
 	"bytes"
 	"context"
-	"slices"
 	"time"
 
 	"helm.sh/helm/v4/pkg/release/common"
@@ -65,7 +64,7 @@ func (r *renderer) unchanged(ctx context.Context, target rendering, live liveObj
 		if live[m.Key()] == nil {
 			return false, nil
 		}
-		if m.Object.GetKind() == "Namespace" || r.release.Missing != nil || slices.Contains(r.estimate.varying, m.Key()) { // applied earlier in the run, or not comparable
+		if m.Object.GetKind() == "Namespace" || r.release.Missing != nil { // applied earlier in the run, or not comparable
 			continue
 		}
 		if selfDeleting(m) { // without a release, Jobs were applied without their TTL

@@ -97,16 +97,11 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	charts := &renderer{api: p.API, reader: p.reader(r), release: r}
 	c, err := charts.decide(ctx)
 	failure, failed := errors.AsType[*ChartError](err)
-	if r.Estimated = charts.estimate.incomplete(); failed && r.Estimated && c.target.manifest == "" {
-		c.why += "; not previewed, because a chart under review gets no secret values and no lookups: " + remedy.Cite(strings.TrimSpace(failure.Err.Error()))
-		c.target, p.blind = rendering{objects: c.deployed.objects}, true
-	} else if failed && p.mayRenderLater(charts, c) {
+	if failed && p.mayRenderLater(charts, c) {
 		c.why += "; not previewed, because the chart may depend on earlier steps of this plan; Helm reported: " + remedy.Cite(strings.TrimSpace(failure.Err.Error()))
 		c.target, r.Unrendered, p.blind = rendering{}, true, true
 	} else if err != nil {
 		return err
-	} else if r.Estimated {
-		c.why += charts.estimate.note(c)
 	}
 	if c.why != "" && !p.Unreachable {
 		if err := checkSize(r, c.target); err != nil {
@@ -114,7 +109,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 		}
 	}
 	r.Sensitive, r.Changes = charts.release.Sensitive, valueChanges(c.history.installed(), r)
-	if lookupsPending := p.awaitsLookups(charts) || charts.estimate.lookedUp; c.why != "" {
+	if lookupsPending := p.awaitsLookups(charts); c.why != "" {
 		r.Provisional = names(slices.DeleteFunc(slices.Clone(c.target.objects), func(m resource.Manifest) bool { return !lookupsPending && !c.replaceable(m) }))
 	}
 	if installed := c.history.installed(); installed != nil && (!ours(installed) || installed.Labels[chartLabel] != revisionLabels(r, 0)[chartLabel]) {
@@ -125,14 +120,11 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 		fact.Digest = r.Digest()
 	}
 	p.facts[r.Key()], p.pending = fact, p.pending || c.why != ""
-	r.Retained, r.Deployed = names(c.target.all()), names(c.deployed.objects)
-	if charts.estimate.lookedUp { // A lookup may keep an object that the preview lacks.
-		r.Retained = append(r.Retained, r.Deployed...)
-	}
+	r.Retained = names(c.target.all())
 	if installed := c.history.installed(); installed != nil && !ours(installed) {
 		r.Adopted = names(c.deployed.objects)
 	}
-	objects, err := p.objects(r, c, charts.estimate.varying)
+	objects, err := p.objects(r, c)
 	if err != nil {
 		return &ChartError{r.Name, r.Source, err}
 	}
@@ -182,7 +174,7 @@ func (p *planner) addHooks(target rendering, event release.HookEvent) {
 }
 
 // objects returns the objects that follow a release in the plan. It adds the namespaces, which must precede it.
-func (p *planner) objects(r resource.Release, c change, varying []resource.Key) ([]resource.Resource, error) {
+func (p *planner) objects(r resource.Release, c change) ([]resource.Resource, error) {
 	var out []resource.Resource
 	reader := p.reader(r)
 	for _, rendered := range c.target.objects {
@@ -190,7 +182,7 @@ func (p *planner) objects(r resource.Release, c change, varying []resource.Key) 
 		if err != nil {
 			return nil, err
 		}
-		m.Once = r.Missing != nil && c.why != "" || slices.Contains(varying, m.Key()) // rendered with placeholders, so only its existence is compared
+		m.Once = r.Missing != nil && c.why != "" // rendered with placeholders, so only its existence is compared
 		switch had := p.earlier(m); {
 		case had != nil && reader.IsImplied(had):
 			addon.Replace(p.addons, m)

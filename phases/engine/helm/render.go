@@ -75,7 +75,6 @@ type renderer struct {
 	lookedUp     []string    // values of the Secrets that lookups found
 	certificates certificates
 	lookupErr    error // of a lookup that the API server did not answer
-	estimate     estimate
 }
 
 // reference is the target of a lookup. An empty name stands for all objects of the kind.
@@ -135,10 +134,10 @@ func load(r resource.Release, valuesJSON []byte) (*chart.Chart, common.Values, e
 // render renders an install if revision is 1, and otherwise an upgrade.
 func (r *renderer) render(ctx context.Context, revision int, funcs template.FuncMap) (rendering, error) {
 	out, err := r.renderValues(ctx, r.release.Values, revision, r.certificates.replay(funcs))
-	if err := cmp.Or(ctx.Err(), r.lookupErr, r.estimate.err); err != nil {
+	if err := cmp.Or(ctx.Err(), r.lookupErr); err != nil {
 		return out, redact(r.release, err)
 	}
-	if len(r.release.Secrets) > 0 && !r.release.Untrusted {
+	if len(r.release.Secrets) > 0 {
 		err = r.guardSecrets(ctx, revision, out, err)
 	}
 	if err != nil {
@@ -147,11 +146,8 @@ func (r *renderer) render(ctx context.Context, revision int, funcs template.Func
 	return out, nil
 }
 
-// renderValues renders a chart once. An untrusted chart gets neither the values nor the functions, which can hold secrets.
+// renderValues renders a chart once.
 func (r *renderer) renderValues(ctx context.Context, valuesJSON []byte, revision int, funcs template.FuncMap) (rendering, error) {
-	if r.release.Untrusted {
-		return r.preview(ctx, revision)
-	}
 	all := template.FuncMap{"lookup": r.observedLookup}
 	maps.Copy(all, funcs)
 	files, err := r.templates(valuesJSON, revision).Render(ctx, all)

@@ -36,7 +36,6 @@ func (in Installer) Sync(ctx context.Context, r resource.Release, before []resou
 	if r.Missing != nil {
 		return nil, r.Missing
 	}
-	r.Untrusted = false // A chart that is applied controls the cluster.
 	if err := in.awaitCRDs(ctx, before); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto"
 	"fmt"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -63,7 +64,7 @@ func Reach(ctx context.Context, s *spec.Cluster, secrets *pki.Secrets) {
 	for _, name := range pki.Authorities() {
 		if a := authorityOf(s, name); a.files != nil && len(a.files.SignCommand) > 0 {
 			secrets.Reach(name, func(public crypto.PublicKey) crypto.Signer {
-				return commandKey{ctx: ctx, public: public, command: a.files.SignCommand, dir: s.CommandDir(), alone: alone}
+				return commandKey{ctx: ctx, public: public, command: a.files.SignCommand, dir: filepath.Dir(s.File), alone: alone}
 			})
 		}
 	}

@@ -55,7 +55,7 @@ func ownerOf(id state.Identity, c *spec.Cluster) string {
 	if err != nil {
 		return c.File
 	}
-	if is, err := os.Stat(c.File); err == nil && os.SameFile(was, is) || c.Loader.NameIn(path) != c.Metadata.Name {
+	if is, err := os.Stat(c.File); err == nil && os.SameFile(was, is) || spec.NameIn(path) != c.Metadata.Name {
 		return c.File
 	}
 	return path

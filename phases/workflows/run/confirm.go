@@ -49,7 +49,7 @@ func (r *Run) confirm(ctx context.Context) error {
 	if stale == nil {
 		r.Findings = append(r.Findings, r.Intent.Reviewed.unneeded(r)...)
 	}
-	if err := errors.Join(r.Operator.ShowFindings(r.Findings), r.Permitted(), r.refuseEstimates()); err != nil {
+	if err := errors.Join(r.Operator.ShowFindings(r.Findings), r.Permitted()); err != nil {
 		return err
 	}
 	if stale != nil || !changes {

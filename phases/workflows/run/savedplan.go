@@ -56,11 +56,10 @@ type SavedChange struct {
 	Digest string    `json:"digest,omitempty"` // an HMAC of the content; empty if any content is allowed
 	// Before has an HMAC of each live value that the change overwrites. If it is nil, any value may be overwritten.
 	Before []string `json:"before,omitzero"`
-	// WithObjects is set for a Helm release whose preview was incomplete. Its chart and values then stand for its objects.
+	// WithObjects allows nothing. Earlier releases wrote it, and the file's checksum covers it.
 	WithObjects bool `json:"withObjects,omitempty"`
 
-	title  string // for messages
-	object string // the API object that the change belongs to, named as in a Manifest's key
+	title string // for messages
 }
 
 // Saved returns the plan in the form that a later run is compared with.
@@ -117,9 +116,8 @@ func (r *Run) savedChanges(provisional bool) []SavedChange {
 	}
 	for s := range engine.Each(r.Planned) {
 		if !RenewsCertificate(s) && s.Verb != plan.Check { // The run plans again when the API responds.
-			release, _ := s.Want.(resource.Release)
-			out = append(out, SavedChange{Host: s.Key.Host, Verb: s.Verb, Kind: string(s.Key.Kind), Name: s.Key.Name, WithObjects: release.Estimated,
-				Digest: r.keyedDigest(reviewedContent(s.Want, provisional)), Before: r.overwritten(s, provisional), title: s.Describe(), object: objectOf(s.Want)})
+			out = append(out, SavedChange{Host: s.Key.Host, Verb: s.Verb, Kind: string(s.Key.Kind), Name: s.Key.Name,
+				Digest: r.keyedDigest(reviewedContent(s.Want, provisional)), Before: r.overwritten(s, provisional), title: s.Describe()})
 		}
 	}
 	return out
@@ -280,7 +278,7 @@ func (p *SavedPlan) check(r *Run) error {
 	if p.SpecSHA256 != "" && (!p.sameSpec(r.Spec) || !sameSecrets) && len(changes) > 0 {
 		return p.refuse(c.Spec, "it changes machines or adds hosts, and the spec has changed since")
 	}
-	covered, impact := p.coveredObjects(r), r.impact()
+	impact := r.impact()
 	newHosts := p.newHosts(impact.Added)
 	reviewed := map[[3]string][]SavedChange{}
 	for _, c := range p.Changes {
@@ -291,7 +289,7 @@ func (p *SavedPlan) check(r *Run) error {
 		same := reviewed[now.key()]
 		text := strings.TrimPrefix(now.Host+": "+now.title, ": ")
 		switch {
-		case covered[now.object], slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) && c.showed(now) }):
+		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) && c.showed(now) }):
 		case slices.Contains(newHosts, cmp.Or(now.Host, now.Name)) && now.Verb != plan.Verb(provision.Replace): // An earlier run has set it up in part.
 		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) }):
 			more = append(more, text+" (over a change that was made after the review)")
@@ -320,9 +318,6 @@ func (p *SavedPlan) check(r *Run) error {
 	impact.Added = slices.DeleteFunc(impact.Added, func(h inventory.Host) bool { return slices.Contains(newHosts, h.Name) })
 	if _, resumes := pending.Find(r.Unfinished, pending.StoppedRollout); resumes {
 		impact.Outages = nil // The run waits for the replicas that the interrupted drain has evicted.
-	}
-	if len(covered) > 0 {
-		impact.Grants = nil // The review of a chart covers the bindings that its preview lacked.
 	}
 	if more := session.Beyond(r.filtered(impact.Effects()), p.Impact); len(more) > 0 {
 		return p.refuse(c.Spec, "the impact is larger than the reviewed one: "+prose.Few(more))

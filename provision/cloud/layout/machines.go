@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"path/filepath"
 	"slices"
 
 	"clusterctl/provision/inventory"
@@ -208,7 +209,7 @@ func Inventory(s *spec.Cluster, machines []Machine, out Outputs, login Login) in
 	for _, m := range machines {
 		ssh := inventory.SSH{Address: m.Address.String(), Port: spec.DefaultSSHPort, User: login.User, KeyPath: login.KeyPath, KnownHostsPath: login.KnownHostsPath}
 		settings := cmp.Or(s.Spec.Provider.Cloud(), &spec.CloudSettings{})
-		ssh.Proxy = inventory.NewProxy(settings.ProxyCommand, s.CommandDir())
+		ssh.Proxy = inventory.NewProxy(settings.ProxyCommand, filepath.Dir(s.File))
 		if out.Bastion != "" && !settings.HasProxy() {
 			bastion := ssh
 			bastion.Address = out.Bastion
