@@ -11,6 +11,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -177,6 +178,7 @@ func (o *clusterOptions) ownAddons(ctx context.Context, c *spec.Cluster, before 
 	}
 	files := source.ReaderOf(c)
 	files.Cache, files.Getenv, files.Keep = cache, os.Getenv, keep
+	files.Private = append(files.Private, strings.TrimSpace(os.Getenv(ageVariable)))
 	return addon.Own(ctx, c, files, before)
 }
 

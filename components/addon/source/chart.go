@@ -82,7 +82,7 @@ func (r Reader) load(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, remedy.With(fmt.Errorf("the local path %q does not exist", path), "for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\"")
 	case err == nil && info.IsDir():
-		return loader.LoadDir(path)
+		return r.loadDirectory(path)
 	}
 	if err := spec.CheckRegular(path); err != nil {
 		return nil, err

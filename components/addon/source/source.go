@@ -33,11 +33,13 @@ type Reader struct {
 	Before []resource.Resource
 	// PodSecurity has the levels that the spec sets, by namespace.
 	PodSecurity map[string]string
+	// Private lists the files that are never part of a local chart.
+	Private []string
 }
 
 // ReaderOf returns a Reader for the files that a spec names.
 func ReaderOf(c *spec.Cluster) Reader {
-	return Reader{Dir: filepath.Dir(c.File), Kubernetes: c.Spec.Kubernetes.Version}
+	return Reader{Dir: filepath.Dir(c.File), Kubernetes: c.Spec.Kubernetes.Version, Private: privateFiles(c)}
 }
 
 // object is an object of the API on its way to a resource.
