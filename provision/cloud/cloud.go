@@ -30,7 +30,6 @@ import (
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshhost"
-	"clusterctl/provision/host/sshkey"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -52,6 +51,8 @@ type Options struct {
 	ConfiguredProxy func(inventory.Host) (*inventory.Proxy, error)
 	// EtcdStarted returns false only if the state shows that etcd has never run. If it is nil, all machines count as used.
 	EtcdStarted func() bool
+	// RevokesLoginKey reports whether machines may still have a leaked SSH key. It may be nil.
+	RevokesLoginKey func() bool
 	// PlanOnly is for a command that creates nothing. It may have read-only credentials, so missing permissions only warn.
 	PlanOnly bool
 }
@@ -133,11 +134,7 @@ func (p *Provider) read(ctx context.Context, s *spec.Cluster) (known, error) {
 	if k.cluster.Machines, err = layout.Plan(s, k.cluster.Seen); err != nil {
 		return k, err
 	}
-	revoked, err := sshkey.Revoked(provision.LoginKeyPath(p.opts.StateDir))
-	if err != nil {
-		return k, fmt.Errorf("cannot list the revoked SSH keys: %w", err)
-	}
-	k.cluster.RevokesLoginKey = len(revoked) > 0
+	k.cluster.RevokesLoginKey = p.opts.RevokesLoginKey != nil && p.opts.RevokesLoginKey()
 	k.proxies, err = p.configuredProxies(k)
 	return k, err
 }

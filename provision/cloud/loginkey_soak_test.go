@@ -5,7 +5,6 @@ package cloud
 import (
 	"encoding/base64"
 	"encoding/json"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -51,9 +50,10 @@ func revokedLoginKey(t *testing.T, b *bench) {
 	b.ensure(s)
 	old, ids := public(), b.ids()
 	holders := b.holdersOf(old)
-	if err := sshkey.Replace(path, "clusterctl"); err != nil || len(holders) == 0 {
+	if _, err := sshkey.Replace(path, "clusterctl"); err != nil || len(holders) == 0 {
 		t.Fatalf("holders of the key %v, error %v", holders, err)
 	}
+	b.opts.RevokesLoginKey = func() bool { return true }
 	b.ensure(s)
 	for _, name := range b.machines() {
 		if b.ids()[name] != ids[name] {
@@ -64,10 +64,7 @@ func revokedLoginKey(t *testing.T, b *bench) {
 	if got := b.holdersOf(public()); !onlyAtFirstBoot && (!slices.Equal(got, holders) || len(b.holdersOf(old)) > 0) {
 		t.Errorf("%v have the new key and %v the old one, want %v and none", got, b.holdersOf(old), holders)
 	}
-	revoked, err := sshkey.Revoked(path)
-	if err != nil || len(revoked) != 1 || os.Remove(revoked[0]) != nil {
-		t.Fatalf("revoked keys %v, error %v", revoked, err)
-	}
+	b.opts.RevokesLoginKey = nil
 	if plan := b.changes(s); len(plan) > 0 {
 		t.Errorf("the plan after the revocation: %q", plan)
 	}

@@ -211,7 +211,7 @@ func (s *session) chooseProvider() error {
 	if s.Spec.Spec.Provider.Cloud() != nil {
 		p := cloud.New(cloud.Options{StateDir: s.State.Path(), CacheDir: cache, SSH: s.ssh().Scaled(s.Spec.Spec.Host.Scaled), Log: s.log,
 			SaveKnownHosts: s.State.SaveKnownHosts, ServiceAccountKeys: s.ServiceAccountKeys, ConfiguredProxy: static.New().ConfiguredProxy, EtcdStarted: s.etcdStarted,
-			PlanOnly: s.planOnly})
+			RevokesLoginKey: s.revokesLoginKey, PlanOnly: s.planOnly})
 		s.Provider, s.Endpoint = p, p.Endpoint
 		return nil
 	}

@@ -1,6 +1,9 @@
 package simulation
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -49,7 +52,7 @@ func TestRevokingTheStateReplacesTheSSHKeyFirst(t *testing.T) {
 		const layout = "cp-1 w-1"
 		s.reachWithGeneratedKey(layout)
 		leaked := s.loginKey()
-		s.exits(3, "certs revoke --leaked state")
+		s.exits(3, "certs revoke --leaked state", "replace SSH key")
 		if s.loginKey() != leaked {
 			t.Fatal("the key was replaced without a confirmation")
 		}
@@ -78,6 +81,7 @@ func TestRevocationFailsWhileAHostMayAcceptTheLeakedSSHKey(t *testing.T) {
 		}
 		s.Inflict(history.PowerOn, "w-1")
 		s.Pass(time.Minute)
+		s.exits(2, "plan --detailed-exitcode", "replace SSH key")
 		s.exits(0, "up --yes")
 		s.requireOnlyNewKey(layout, leaked)
 		s.exits(1, "status", "finish the revocation")
@@ -97,5 +101,30 @@ func TestKilledRevocationsLockNobodyOut(t *testing.T) {
 		}
 		s.exits(0, revokeState)
 		s.requireOnlyNewKey(layout, leaked)
+	})
+}
+
+func TestUnsignedKeyFilesAuthorizeNoKey(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.encryptState()
+		own, path := filepath.Join(t.TempDir(), "key"), provision.LoginKeyPath(s.state().Path())
+		private, err := sshkey.Make(own, "operator")
+		must(t, err)
+		public, err := sshkey.Public(own)
+		must(t, err)
+		s.Write("cp-1", world.AuthorizedKeys, public, 0)
+		s.login += ", keyPath: " + own
+		s.reach("cp-1")
+
+		_, err = sshkey.Make(path, "stranger")
+		must(t, errors.Join(err, os.Symlink(own, path+".revoked-0"), os.WriteFile(path+".revoked-1", private, 0o600)))
+		s.edit("kubernetes: {", "kubernetes: {kubeletConfig: {maxPods: 50}, ")
+		s.exits(0, "up --yes")
+
+		must(t, errors.Join(os.Remove(path), os.Remove(path+".revoked-1"), os.Symlink(own, path)))
+		s.exits(1, revokeState, "is not a regular file", "put the generated key itself there, or delete the file if the cluster has none")
+		if got := s.Read("cp-1", world.AuthorizedKeys); got != public {
+			t.Errorf("the host accepts %q, want only the operator's key", got)
+		}
 	})
 }

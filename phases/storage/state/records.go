@@ -47,6 +47,14 @@ type Identity struct {
 	Uncleaned []inventory.Host `json:"uncleanedHosts,omitzero"`
 	// Leaked lists the credentials whose revocation is due or has started, and has not finished, as --leaked names them.
 	Leaked []string `json:"leaked,omitempty"`
+	// LoginKey vouches for the SSH key files, which are not signed.
+	LoginKey LoginKey `json:"loginKey,omitzero"`
+}
+
+// LoginKey has the public halves of the generated SSH login keys, as sshkey.Public returns them.
+type LoginKey struct {
+	Current string   `json:"current,omitempty"`
+	Revoked []string `json:"revoked,omitempty"` // until all hosts have refused them
 }
 
 // Restore is a backup whose data was to take the place of etcd's, until it has on every control plane. The identity is
@@ -83,6 +91,16 @@ func (d *Dir) Identity() (Identity, bool, error) {
 
 // SaveIdentity stores the identity; it returns when it is safe on disk.
 func (d *Dir) SaveIdentity(id Identity) error { return d.writeJSON(identityName, id) }
+
+// SaveLoginKey updates that part of the identity.
+func (d *Dir) SaveLoginKey(key LoginKey) error {
+	id, found, err := d.Identity()
+	if err != nil || !found {
+		return err
+	}
+	id.LoginKey = key
+	return d.SaveIdentity(id)
+}
 
 // EtcdClusterID is the id that etcd will give to a cluster that is founded with these members,
 // in hex without leading zeros, as etcd prints it. Adding and removing members later does not

@@ -36,7 +36,7 @@ func (r *Run) lockRequest() session.LockRequest {
 	if out.PauseAfter == "" && r.Intent.Command == command.Up && len(c.AwaitingUpgrade(untouched)) > 0 {
 		out.PauseAfter = pending.PartialUpgrade
 	}
-	if !r.Changes() {
+	if !r.Changes() && !r.replacesLoginKey {
 		return out
 	}
 	if out.Hosts = c.Inventory; r.surveyedAll() && deleted == "" {
@@ -84,6 +84,9 @@ func (r *Run) apply(ctx context.Context) (result *Result, err error) {
 
 // ensureHosts applies the provider's plan, except for its deletions, and builds the desired state for the real hosts.
 func (r *Run) ensureHosts(ctx context.Context) error {
+	if err := r.checkLoginKey(); err != nil { // The file may have changed during the prompt.
+		return err
+	}
 	if r.Preload != nil {
 		programs, err := engine.Programs(r.Model(), phases.Up(), r.Bundles.Opened()...)
 		if err != nil {
@@ -110,6 +113,9 @@ func (r *Run) ensureHosts(ctx context.Context) error {
 // applyRunbook stores the keys, changes the hosts and completes the run.
 func (r *Run) applyRunbook(ctx context.Context) (*Result, error) {
 	if err := r.saveAndPublish(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.recordLoginKey(); err != nil {
 		return nil, err
 	}
 	if r.Recipients.Changes() {

@@ -95,8 +95,10 @@ func (r *Run) planMachines(ctx context.Context) error {
 		return err
 	}
 	r.fresh = r.Prepared.Fresh && r.Intent.Import == nil
-	r.Recipients, err = r.State.Recipients()
-	return err
+	if r.Recipients, err = r.State.Recipients(); err != nil {
+		return err
+	}
+	return r.planLoginKey()
 }
 
 // Absent returns the hosts that the provider has to create, start or take over.

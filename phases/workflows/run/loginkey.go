@@ -39,7 +39,7 @@ var errNotReached = errors.New("the host was not reached")
 // replaceLoginKey precedes each pass over the hosts, so that the leaked SSH key cannot read the keys that the pass
 // installs. It stops no run: the revocation reports what is left, and any later up continues.
 func (r *Run) replaceLoginKey(ctx context.Context) {
-	if r.Lock.Held() == nil || r.Intent.Operation()&(check.Up|check.Rotate) == 0 {
+	if r.Lock.Held() == nil || !r.mayReplaceLoginKey() {
 		return
 	}
 	r.Intent.LoginKey = cmp.Or(r.Intent.LoginKey, new(LoginKey))
@@ -47,7 +47,7 @@ func (r *Run) replaceLoginKey(ctx context.Context) {
 	if r.Intent.Leaked == LeakedState && p.generatedIn == "" {
 		p.generatedIn, p.failure = r.Lock.RunID(), r.generateSSHKeys(ctx, path)
 	}
-	revoked, err := sshkey.Revoked(path)
+	revoked, err := RevokedLoginKeys(r.State)
 	if p.failure = errors.Join(p.failure, err); p.failure != nil || len(revoked) == 0 {
 		return
 	}
@@ -56,15 +56,37 @@ func (r *Run) replaceLoginKey(ctx context.Context) {
 	if !done || p.generatedIn == r.Lock.RunID() || !r.Intent.Whole() {
 		return
 	}
-	for _, name := range revoked {
-		p.failure = errors.Join(p.failure, os.Remove(name))
+	if p.failure = r.closeReplacement(revoked); p.failure != nil {
+		return
 	}
 	r.Lock.Record("ssh", "", "replace the SSH key", state.Done)
 	r.Screen.Note("ssh", "all hosts refuse the previous SSH key; other operators need the new key "+path)
 }
 
+func (r *Run) mayReplaceLoginKey() bool { return r.Intent.Operation()&(check.Up|check.Rotate) != 0 }
+
+func (r *Run) closeReplacement(revoked []string) error {
+	id, _, err := r.State.Identity()
+	if err != nil {
+		return err
+	}
+	if err := r.State.SaveLoginKey(state.LoginKey{Current: id.LoginKey.Current}); err != nil {
+		return err
+	}
+	for _, name := range revoked {
+		err = errors.Join(err, os.Remove(name))
+	}
+	return err
+}
+
 func (r *Run) generateSSHKeys(ctx context.Context, path string) error {
-	if err := sshkey.Replace(path, "clusterctl"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	public, err := sshkey.Replace(path, "clusterctl")
+	if err == nil {
+		err = r.recordReplacement(path, public)
+	} else if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	if err != nil {
 		return err
 	}
 	if provider, ok := r.Provider.(provision.HostKeyReplacer); ok {
@@ -111,7 +133,7 @@ func (p *LoginKey) replaceOnHosts(ctx context.Context, c *cluster.Model, keys ro
 
 // RequireRevoked fails unless the command has replaced the SSH keys of a state everywhere.
 func (p *LoginKey) RequireRevoked(dir *state.Dir) error {
-	revoked, err := sshkey.Revoked(provision.LoginKeyPath(dir.Path()))
+	revoked, err := RevokedLoginKeys(dir)
 	if err := errors.Join(p.failure, err); err != nil {
 		return fmt.Errorf("cannot replace the SSH keys of the state: %v", err)
 	}

@@ -2,17 +2,22 @@ package run
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
 	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/rotation"
+	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshkey"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
 )
 
 // refusingHost has neither of the keys.
@@ -48,5 +53,26 @@ func TestLoginKeyIsRevokedOnBastionsAndOnStandbyHostsInALaterPass(t *testing.T) 
 		if slices.Sort(tried); done != (pass == 1) || !slices.Equal(tried, []string{"cp-1", "jump", awake}) {
 			t.Errorf("pass %d: done %t after logins to %v", pass, done, tried)
 		}
+	}
+}
+
+func TestProviderGetsOnlyTheRecordedLoginKey(t *testing.T) {
+	r := &Run{}
+	r.Spec, r.State = &spec.Cluster{Path: "dev.yaml"}, state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
+	r.Spec.Spec.Provider.AWS, r.Spec.Spec.State.AgeRecipients = &spec.AWS{}, []string{"age1"}
+	generate := func() error {
+		_, err := sshkey.Make(provision.LoginKeyPath(r.State.Path()), "")
+		return err
+	}
+	if err := errors.Join(r.State.SaveIdentity(state.Identity{}), generate(), r.planLoginKey(), r.recordLoginKey(), r.planLoginKey(), generate()); err != nil {
+		t.Fatal(err)
+	}
+	const advice = "copy the current key from the operator who last replaced it, or finish an interrupted revocation: clusterctl certs revoke dev.yaml --leaked state"
+	if err := errors.Join(r.recordLoginKey(), r.planLoginKey()); err == nil || !strings.Contains(err.Error(), advice) {
+		t.Errorf("with another key: %v", err)
+	}
+	r.State.AllowUnverified = true
+	if err := r.planLoginKey(); err != nil {
+		t.Errorf("a revocation is refused: %v", err)
 	}
 }

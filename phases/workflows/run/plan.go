@@ -20,8 +20,10 @@ import (
 // Changes reports whether the run would change a machine, a host or an API object.
 func (r *Run) Changes() bool { return engine.Steps(r.Planned) > 0 || len(r.MachineChanges()) > 0 }
 
-// HasPlan reports whether the run would change anything, including who can decrypt the keys.
-func (r *Run) HasPlan() bool { return r.Changes() || r.Recipients.Changes() || len(r.detached) > 0 }
+// HasPlan reports whether the run would change anything, including who can decrypt the keys or log in.
+func (r *Run) HasPlan() bool {
+	return r.Changes() || r.Recipients.Changes() || r.replacesLoginKey || len(r.detached) > 0
+}
 
 // MachineChanges returns the provider's plan without the resources that stay unchanged.
 func (r *Run) MachineChanges() (out []provision.Change) {
@@ -75,6 +77,9 @@ func (r *Run) Plan() session.Plan {
 	}
 	if err := errors.Join(r.Verdict(), r.Unsure()); err != nil {
 		out.Errors = strings.Split(err.Error(), "\n")
+	}
+	if r.replacesLoginKey {
+		out.Actions = []session.Action{{Phase: "ssh", Verb: "replace", Kind: "SSH key", Title: "id_ed25519", Why: "hosts and bastions may accept a leaked key"}}
 	}
 	if len(r.Recipients.Removed) > 0 {
 		out.Notes = append(out.Notes, "a removed recipient still knows the cluster's keys, and can decrypt older copies of the state and older backups; "+

@@ -61,6 +61,9 @@ type Run struct {
 	omitted     []string        // see Result
 	addonError  error           // an add-on of the spec is unhealthy, but everything else is applied
 	standby     standby.Run
+
+	lacksLoginKey    bool // this machine had no generated SSH key when the run was planned
+	replacesLoginKey bool
 }
 
 // Result is how a run has ended.

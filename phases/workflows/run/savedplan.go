@@ -103,6 +103,9 @@ func (r *Run) savedChanges(provisional bool) []SavedChange {
 	if r.Recipients.Decrypts {
 		add("", plan.Delete, "encryption of", "the state")
 	}
+	if r.replacesLoginKey {
+		add("", plan.Update, "SSH key", "id_ed25519")
+	}
 	for _, data := range r.impact().DeletedData {
 		add("", plan.Delete, "data:", data)
 	}

@@ -15,7 +15,7 @@ func TestRevokedKeyStillOpensAHostThatLacksTheNewOne(t *testing.T) {
 	inv := sixTries(t, key).Inventory("h1")
 	path := writeKey(t, t.TempDir(), "id_ed25519", key, "")
 	for range 2 {
-		if err := sshkey.Replace(path, "test"); err != nil {
+		if _, err := sshkey.Replace(path, "test"); err != nil {
 			t.Fatal(err)
 		}
 	}
