@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"clusterctl/e2e/history"
 	"clusterctl/e2e/world"
 )
@@ -81,6 +83,21 @@ func TestSavedPlanLimitsTheRun(t *testing.T) {
 		s.exits(0, "down --yes")
 		s.reach("cp-1 w-1")
 		s.refusesSavedPlan("it was made for another cluster with the same name")
+	})
+}
+
+func TestSavedPlanIsUsedUpByACompleteRun(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1")
+		s.addSettings("a: b")
+		up := "up --yes --plan " + s.planFile()
+		for range 2 { // The second plan has the same changes as the first.
+			s.exits(0, "plan --out "+s.planFile())
+			s.exits(0, up)
+			s.exits(0, up)
+			must(t, s.api("cp-1").CoreV1().ConfigMaps("default").Delete(t.Context(), "settings", metav1.DeleteOptions{}))
+			s.refusesSavedPlan("it was already applied, and the cluster or the spec has changed since")
+		}
 	})
 }
 

@@ -253,6 +253,9 @@ func (p Prepared) Save(dir *state.Dir) error {
 	return dir.SaveIdentity(id)
 }
 
+// UsedPlans returns the IDs of the saved plans that earlier runs have used up.
+func (p Prepared) UsedPlans() []string { return p.identity.UsedPlans }
+
 // FinishRotations stores that every host has what the keys say: rotations that have dropped the former ones are over.
 func (p Prepared) FinishRotations(dir *state.Dir) error {
 	s := p.Cluster.Secrets

@@ -49,6 +49,8 @@ type Identity struct {
 	Leaked []string `json:"leaked,omitempty"`
 	// LoginKey vouches for the SSH key files, which are not signed.
 	LoginKey LoginKey `json:"loginKey,omitzero"`
+	// UsedPlans lists the IDs of the latest saved plans that were applied completely, the oldest first.
+	UsedPlans []string `json:"usedPlans,omitempty"`
 }
 
 // LoginKey has the public halves of the generated SSH login keys, as sshkey.Public returns them.

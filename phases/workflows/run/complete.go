@@ -85,7 +85,7 @@ func (r *Run) settle(ctx context.Context) error {
 	}
 	r.recordProfiles(ctx)
 	if r.Intent.Command == command.Up { // All hosts match the spec and are uncordoned, so nothing is left to resume.
-		if err := errors.Join(r.State.FinishReboot(), r.State.FinishReplacement()); err != nil {
+		if err := errors.Join(r.State.FinishReboot(), r.State.FinishReplacement(), r.Intent.Reviewed.useUp(r.State)); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/session"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -31,6 +32,8 @@ import (
 type SavedPlan struct {
 	Cluster string `json:"cluster"`
 	UID     string `json:"uid,omitempty"` // empty if the plan creates the cluster
+	// Follows is the ID of the plan that was last used up. It gives a new plan of the same changes another ID.
+	Follows string `json:"follows,omitempty"`
 	// SpecSHA256 is set if the plan changes machines or creates the cluster. Addresses and keys are then unknown, so the
 	// spec stands for the content of the steps.
 	SpecSHA256 string `json:"specSHA256,omitempty"`
@@ -68,6 +71,9 @@ func (r *Run) Saved() SavedPlan {
 	out := SavedPlan{Cluster: c.Spec.Metadata.Name}
 	if !r.Prepared.Fresh {
 		out.UID = c.Secrets.ClusterUID()
+	}
+	if used := r.Prepared.UsedPlans(); len(used) > 0 {
+		out.Follows = used[len(used)-1]
 	}
 	impact := r.impact()
 	added := impact.Added
@@ -274,6 +280,9 @@ func (p *SavedPlan) check(r *Run) error {
 		return err
 	}
 	changes := r.savedChanges(false)
+	if len(changes) > 0 && slices.Contains(r.Prepared.UsedPlans(), p.ID()) {
+		return p.refuse(c.Spec, "it was already applied, and the cluster or the spec has changed since")
+	}
 	if p.Commands == nil && len(changes) > 0 {
 		changes = append(changes, r.savedCommands()...)
 	}
@@ -326,6 +335,22 @@ func (p *SavedPlan) check(r *Run) error {
 		return p.refuse(c.Spec, "the impact is larger than the reviewed one: "+prose.Few(more))
 	}
 	return nil
+}
+
+// maxUsedPlans limits the size of the identity.
+const maxUsedPlans = 100
+
+// useUp records that a run has applied all of the plan, so that another run cannot undo a later rollback with it.
+func (p *SavedPlan) useUp(dir *state.Dir) error {
+	if p == nil || len(p.Changes) == 0 {
+		return nil
+	}
+	id, _, err := dir.Identity()
+	if err != nil || slices.Contains(id.UsedPlans, p.ID()) {
+		return err
+	}
+	id.UsedPlans = append(id.UsedPlans[max(0, len(id.UsedPlans)+1-maxUsedPlans):], p.ID())
+	return dir.SaveIdentity(id)
 }
 
 // unneeded returns a warning that names the reviewed steps that a run of the whole spec does not take.
