@@ -257,6 +257,23 @@ func TestRestoreTellsWhetherARecipientSignedTheBackup(t *testing.T) {
 	})
 }
 
+func TestBackupOfAnotherClusterIsRestoredOnlyByName(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.encryptState()
+		s.reach("cp-1")
+		from := s.backUp()
+		record, err := os.ReadFile(from + ".json")
+		must(t, errors.Join(err, os.WriteFile(from+".json", bytes.ReplaceAll(record, []byte(`"sim"`), []byte(`"prod"`)), 0o600), os.RemoveAll(s.stateDir())))
+		must(t, os.CopyFS(filepath.Join(s.stateDir(), "prod", "backups"), os.DirFS(filepath.Dir(from))))
+		s.edit("name: sim", "name: prod")
+		const owner = `belongs to cluster "sim"`
+		s.exits(3, "etcd restore --yes --from latest", owner, "check who has written it, and name a backup with --from; to list them: clusterctl etcd backups cluster.yaml")
+		s.layOut("cp-2")
+		s.edit("name: sim", "name: prod")
+		s.exits(0, "etcd restore --dry-run --from "+from, owner)
+	})
+}
+
 // repack edits the state that is saved with a backup, and encrypts it again.
 func (s *site) repack(backup string, sealed state.Sealed, edit func(packed map[string]any)) {
 	text, err := os.ReadFile(backup + state.PackedSuffix)

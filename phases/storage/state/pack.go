@@ -23,7 +23,7 @@ type packed struct {
 	Signatures [][]byte `json:"signatures,omitempty"` // earlier releases wrote none
 }
 
-// statement omits the cluster's name, because a backup may be restored under another one.
+// statement has the cluster's name only as a part of the identity, because a backup may be restored under another one.
 func (p packed) statement() ([]byte, error) {
 	return statement(PackedSuffix, p.Secrets, p.Files, p.SSH)
 }

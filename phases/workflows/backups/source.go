@@ -35,7 +35,28 @@ func Locate(s session.Session, source Source) (from string, release func(), err 
 	if release, err = s.Backups().BorrowState(from); err == nil {
 		_, err = s.Keys()
 	}
+	if err == nil {
+		err = checkOwner(s, source, from)
+	}
 	return from, release, err
+}
+
+// checkOwner compares the spec with the cluster's name in a borrowed state. Unlike the record by which the latest backup is
+// chosen, that name is signed. Clusters that share recipients accept each other's signatures.
+func checkOwner(s session.Session, source Source, from string) error {
+	if !s.State.Unpacked() {
+		return nil
+	}
+	id, _, err := s.State.Identity()
+	if err != nil || id.Name == "" || id.Name == s.Name() {
+		return err
+	}
+	problem := fmt.Sprintf("the state in the backup %s belongs to cluster %q", from, id.Name)
+	if strings.TrimPrefix(source.From, "s3://") == backup.Latest {
+		return remedy.Refuse("%s; %s", problem, remedy.Textf("check who has written it, and name a backup with --from; to list them: clusterctl etcd backups %s", s.Spec.Path))
+	}
+	s.Warnf("backup", "%s", problem)
+	return nil
 }
 
 // onHost splits a source of the form HOST:NAME. An existing file takes precedence.
