@@ -9,22 +9,27 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/workflows/run"
 	"clusterctl/phases/workflows/up"
 )
 
 func newPlanCommand(o *clusterOptions) *cobra.Command {
 	var detailed, full, purge bool
-	var outFile string
+	var outFile, base string
 	cmd := &cobra.Command{
 		Use:   "plan SPEC...",
 		Short: "Preview the changes that the \"up\" command would make",
 		Long: "Compares the spec with the provider and the hosts, and lists the changes by phase and host. The\n" +
-			"command is read-only." + severalUsage,
+			"command is read-only. With --base, it compares the spec with another revision instead. That preview\n" +
+			"needs no credentials, state or bundle, and runs no command of a spec." + severalUsage,
 		Example: "  clusterctl plan cluster.yaml\n" +
 			"  clusterctl plan cluster.yaml --detailed-exitcode -o json\n" +
-			"  clusterctl plan clusters/ -o markdown >comment.md",
+			"  clusterctl plan clusters/ --base ../main/clusters/ -o markdown >preview.md",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("base") {
+				return o.preview(cmd.Context(), args, base, full, detailed)
+			}
 			o.planOnly = true
 			var saved *savedPlans
 			if cmd.Flags().Changed("out") {
@@ -47,18 +52,27 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&purge, "purge", false, "include the deletions that \"up --purge\" would make")
 	cmd.Flags().BoolVar(&full, "full", false, "list every step of every host")
 	cmd.Flags().StringVar(&outFile, "out", "", "save the plan to this `file`, for \"up --plan\"")
+	cmd.Flags().StringVar(&base, "base", "", "compare with the spec of the same cluster at this `path`, a file or a directory, instead of the hosts")
+	for _, name := range []string{"out", "purge", "skip-check"} {
+		cmd.MarkFlagsMutuallyExclusive("base", name)
+	}
 	return cmd
 }
 
 // plan shows what up would do, or why it would do nothing.
 func (s *session) plan(ctx context.Context, full, detailed bool, saved *savedPlans) error {
-	out := view.NewOutput(s.streams.Out, s.format)
 	s.allowRecordedBundle()
 	v, err := up.Preview(ctx, s.Session, s.intent)
 	if err != nil {
 		return s.notPlanned(s.Spec.Metadata.Name, withSpecPath(err, s.Spec.Path))
 	}
 	defer v.Close()
+	return s.showPlanOf(v, full, detailed, saved)
+}
+
+// showPlanOf prints the plan and the findings of a run, and returns the result of the command.
+func (s *session) showPlanOf(v *run.Run, full, detailed bool, saved *savedPlans) error {
+	out := view.NewOutput(s.streams.Out, s.format)
 	planned := v.Plan()
 	if err := v.Unconfirmed(); err != nil {
 		planned.Notes = append([]string{`"up" will refuse this plan: ` + err.Error()}, planned.Notes...)

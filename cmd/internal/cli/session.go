@@ -54,6 +54,7 @@ type clusterOptions struct {
 	allow      allowFlag
 	dryRun     bool
 	planOnly   bool // see cloud.Options
+	offline    bool // sessions have only their spec
 	outcome    outcome
 	invocation string         // the command as the journal records it
 	resume     remedy.Command // see resumeCommand
@@ -87,6 +88,9 @@ type session struct {
 
 // open reads the spec and finds everything that belongs to it. It changes nothing.
 func (o *clusterOptions) open(path string) (*session, error) {
+	if o.offline {
+		return o.openOffline(path)
+	}
 	return o.checked(o.openUnchecked(path))
 }
 

@@ -69,6 +69,7 @@ func TestEditsOnSimulatedHosts(t *testing.T) {
 				t.Setenv("SECRET_A", "first secret")
 				t.Setenv("SECRET_B", "second secret")
 				s.reach("cp-1 w-1")
+				s.keepAsBase()
 				e.base = merged(e.base, tree{"spec": tree{
 					"controlPlane": tree{"hosts": []any{tree{"name": "cp-1", "address": s.Address("cp-1").String()}}},
 					"workers":      []any{tree{"name": "default", "hosts": []any{tree{"name": "w-1", "address": s.Address("w-1").String()}}}},
@@ -97,7 +98,11 @@ func (s *site) applySample(c editCatalog, e *editor, sample tree) {
 		if _, err := e.write(sample, choose); err != nil {
 			s.t.Fatalf("%s: %v", name, err)
 		}
-		return s.applyAsPlanned(name)
+		got := s.applyAsPlanned(name)
+		if got != refused {
+			s.keepAsBase()
+		}
+		return got
 	}
 	switch got := apply(sample, firstValues); {
 	case got == refused && len(leaves) == 1:
@@ -142,6 +147,7 @@ func (s *site) applyAsPlanned(name string) outcome {
 	if got != planned {
 		return got
 	}
+	s.requirePreviewCovers(name, p)
 	var announced []string
 	for _, restart := range p.Impact.Restarts {
 		for _, host := range restart.Hosts {

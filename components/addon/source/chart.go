@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	helmarchive "helm.sh/helm/v4/pkg/chart/loader/archive"
 	chart "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
@@ -70,6 +71,9 @@ func (r Reader) chart(ctx context.Context, c spec.Chart) ([]resource.Resource, e
 }
 
 func (r Reader) load(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
+	if c.IsRemote() && r.Unavailable != nil {
+		return r.loadPublic(ctx, c)
+	}
 	if c.IsRemote() {
 		archive, err := r.download(ctx, c)
 		if err != nil {
@@ -88,6 +92,22 @@ func (r Reader) load(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
 		return nil, err
 	}
 	return loader.LoadFile(path)
+}
+
+// loadPublic returns a remote chart that anyone can download, or else a placeholder that changes with the chart's address.
+func (r Reader) loadPublic(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
+	why := errors.New("it needs credentials")
+	if c.Credentials == nil {
+		var packed []byte
+		if packed, why = r.download(ctx, c); why == nil {
+			return loader.LoadArchive(bytes.NewReader(packed))
+		}
+	}
+	r.Unavailable(c, why)
+	return loader.LoadFiles([]*helmarchive.BufferedFile{
+		{Name: "Chart.yaml", Data: []byte("{apiVersion: v2, name: placeholder, version: 0.0.0}")},
+		{Name: "address", Data: fmt.Appendln(nil, c.Repo, c.Chart, c.Version, c.Digest)},
+	})
 }
 
 // installable removes the subcharts that the values disable, and checks what remains.

@@ -33,6 +33,8 @@ type Reader struct {
 	Before []resource.Resource
 	// PodSecurity has the levels that the spec sets, by namespace.
 	PodSecurity map[string]string
+	// Unavailable is told why a remote chart is replaced by one without objects. If it is set, no credentials are read.
+	Unavailable func(spec.Chart, error)
 	// Private lists the files that are never part of a local chart.
 	Private []string
 }

@@ -21,7 +21,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-var errNoAPI = errors.New("the API does not respond")
+var errNoAPI = errors.New("the API cannot be queried")
 
 // workload is something that creates pods, with one such pod.
 type workload struct {

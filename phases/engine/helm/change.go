@@ -55,7 +55,7 @@ func (c change) replaceable(m resource.Manifest) bool {
 
 // decide compares a release with the cluster. After a *ChartError, the change has everything but its target.
 func (r *renderer) decide(ctx context.Context) (c change, err error) {
-	if r.api != nil {
+	if c.history = r.modelled; r.api != nil {
 		if c.history, err = readHistory(r.api, r.release); err != nil {
 			return c, err
 		}

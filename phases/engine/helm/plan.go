@@ -23,6 +23,8 @@ type Target struct {
 	API        *kube.Client // nil if the cluster does not exist yet or is unreachable
 	// Unreachable is set if the cluster exists. A chart that does not render without it must not prevent its repair.
 	Unreachable bool
+	// Modelled stands for the releases of a cluster without an API. Plan updates it as if the plan was applied. It may be nil.
+	Modelled Revisions
 }
 
 // planner expands add-ons in order.
@@ -94,7 +96,7 @@ func (p *planner) reader(r resource.Release) source.Reader {
 }
 
 func (p *planner) expand(ctx context.Context, r resource.Release) error {
-	charts := &renderer{api: p.API, reader: p.reader(r), release: r}
+	charts := &renderer{api: p.API, reader: p.reader(r), release: r, modelled: p.Modelled[r.Title()]}
 	c, err := charts.decide(ctx)
 	failure, failed := errors.AsType[*ChartError](err)
 	if failed && p.mayRenderLater(charts, c) {
@@ -127,6 +129,9 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	objects, err := p.objects(r, c)
 	if err != nil {
 		return &ChartError{r.Name, r.Source, err}
+	}
+	if err := p.Modelled.deploy(r, c.target); err != nil {
+		return err
 	}
 	before, after := c.operation.hookEvents()
 	p.add(r)

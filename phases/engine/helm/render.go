@@ -68,6 +68,8 @@ type renderer struct {
 	api     *kube.Client  // nil if the cluster cannot be queried
 	reader  source.Reader // knows the objects of earlier add-ons
 	release resource.Release
+	// modelled is the history if api is nil.
+	modelled history
 
 	capabilities *common.Capabilities
 	lookup       func(apiVersion, kind, namespace, name string) (map[string]any, error)

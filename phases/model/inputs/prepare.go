@@ -36,6 +36,9 @@ type Sources struct {
 	Getenv    func(string) string // environment variables, for passwords that the spec names
 	Keep      bool                // passwords that the environment lacks stay as they are on hosts
 
+	// Placeholders are used instead of the files and variables that they stand for, and are not validated.
+	Placeholders components.Texts
+
 	Request cluster.Request
 	Bundles *cluster.Bundles // that an earlier survey of the same run loaded; may be nil
 	Import  *cluster.Import  // the running cluster that a new state describes; nil for a new cluster
@@ -183,7 +186,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 			return Prepared{}, err
 		}
 		addons = append(addons, roles...)
-		if texts, err = textsOf(src.Spec, src.Getenv, src.Keep); err != nil {
+		if texts, err = textsOf(src.Spec, src.Getenv, src.Keep, src.Placeholders); err != nil {
 			return Prepared{}, err
 		}
 		if err := addon.SetCredentials(addons, src.Spec, texts); err != nil {

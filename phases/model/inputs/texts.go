@@ -18,7 +18,7 @@ import (
 
 // textsOf reads what a spec needs and does not hold. A missing one is an error that names the field; passwords are none
 // where hosts may keep what they have.
-func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components.Texts, error) {
+func textsOf(s *spec.Cluster, getenv func(string) string, keep bool, placeholders components.Texts) (components.Texts, error) {
 	if u := s.Spec.Etcd.BackupUpload; u != nil && u.AccessKeyID != "" && u.AccessKeyID == getenv("AWS_ACCESS_KEY_ID") {
 		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts; %s",
 			s.Origin("spec.etcd.backupUpload.accessKeyID"), remedy.Text("create a separate key for uploads"))
@@ -26,6 +26,10 @@ func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components
 	out := components.Texts{}
 	for e, field := range s.NeededTexts() {
 		if keep && e.Variable != "" && getenv(e.Variable) == "" {
+			continue
+		}
+		if text, replaced := placeholders[e]; replaced {
+			out[e] = text
 			continue
 		}
 		text, err := TextOf(s, e, getenv)
@@ -113,5 +117,5 @@ func etcdTexts(s *spec.Cluster) components.Texts {
 
 // SpecFiles returns the content of the files that a spec names, without the secrets of the environment.
 func SpecFiles(s *spec.Cluster) (components.Texts, error) {
-	return textsOf(s, func(string) string { return "" }, true)
+	return textsOf(s, func(string) string { return "" }, true, nil)
 }

@@ -45,7 +45,7 @@ func (s *survey) probe(ctx context.Context) (objects []resource.Resource, err er
 	out.Facts = make(resource.Facts, len(wants))
 	out.Reports, out.Errors, out.Away = map[string]observe.Report{}, map[string]error{}, map[string]error{}
 	byHost := map[string][]resource.Resource{}
-	for _, w := range slices.Concat(cluster.FormerKubelets(c), cluster.KubeadmUnits(c), wants, cluster.DataOf(c), cluster.Dropped(c), cluster.Disabled(c), cluster.UnusedEtcdBalancers(c), cluster.OutgoingAPIServers(c)) {
+	for _, w := range withEvidence(c, wants) {
 		where := w.Key().Host
 		if w.Key().Kind.InAPI() {
 			where = ""
@@ -90,6 +90,11 @@ func (s *survey) probe(ctx context.Context) (objects []resource.Resource, err er
 		return nil, errors.Join(err, ctx.Err())
 	}
 	return byHost[""], s.updateModel()
+}
+
+// withEvidence adds the resources whose facts Resolve needs to those of a runbook.
+func withEvidence(c *cluster.Model, wants []resource.Resource) []resource.Resource {
+	return slices.Concat(cluster.FormerKubelets(c), cluster.KubeadmUnits(c), wants, cluster.DataOf(c), cluster.Dropped(c), cluster.Disabled(c), cluster.UnusedEtcdBalancers(c), cluster.OutgoingAPIServers(c))
 }
 
 // recordFailure records the failed probe of a host, and reports whether that is an error. The host may be off on purpose.

@@ -46,6 +46,15 @@ func (d *Dir) Recipients() (out Recipients, err error) {
 	return out, nil
 }
 
+// CompareRecipients returns what changes for an existing cluster whose spec lists other recipients.
+func CompareRecipients(stored, wanted []string) Recipients {
+	out := Recipients{Stored: stored, WasPlain: len(stored) == 0, Added: missingKeys(wanted, stored), Decrypts: len(stored) > 0 && len(wanted) == 0}
+	if !out.Decrypts {
+		out.Removed = missingKeys(stored, wanted)
+	}
+	return out
+}
+
 // parseRecipients returns the recipients in the content of readersName.
 func parseRecipients(list []byte) (out []string) {
 	for line := range strings.Lines(string(list)) {

@@ -130,7 +130,9 @@ func (r *Run) findWithdrawals(ctx context.Context) []withdrawal.Withdrawal {
 		Get: func(context.Context, *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 			return nil, r.Observed.APIError
 		}}
-	if r.Observed.APIError == nil {
+	if r.modelled != nil {
+		in.Get = r.modelledObject
+	} else if r.Observed.APIError == nil {
 		in.API, in.Get = e.Kube, e.Kube.Get
 	}
 	if r.Observed.Nodes != nil {

@@ -61,6 +61,7 @@ type Run struct {
 	omitted     []string        // see Result
 	addonError  error           // an add-on of the spec is unhealthy, but everything else is applied
 	standby     standby.Run
+	modelled    *survey.Modelled // stands for the cluster in a run of Compare; otherwise nil
 
 	lacksLoginKey    bool // this machine had no generated SSH key when the run was planned
 	replacesLoginKey bool
