@@ -127,7 +127,6 @@ func TestPipelinesManageACluster(t *testing.T) {
 	for i, runner := range runners {
 		r.runner = runner
 		r.person(t, setUp[runner.forge]).Says(t, "FILE_SECRETS_UPLOAD_KEY")
-		r.runs(t, 0, trigger{job: "check"}, "valid, cluster team")
 		first := r.job(t, trigger{job: "plan", manual: true}).Run(t).Exits(t, 0).Says(t, "team")
 		r.runs(t, 0, trigger{job: "up", manual: true, plan: planID(t, first)})
 		r.appliesOnlyTheReviewedChange(t, 50+i)
@@ -139,6 +138,7 @@ func TestPipelinesManageACluster(t *testing.T) {
 
 func (r *repository) appliesOnlyTheReviewedChange(t *testing.T, maxPods int) {
 	r.merge(t, fmt.Sprintf("sed -i 's/maxPods: %d/maxPods: %d/' clusters/team.yaml", maxPods, maxPods+1))
+	r.runs(t, 0, trigger{job: "check"}, "valid, cluster team", "maxPods", "this preview assumes")
 	approved := r.awaitsApproval(t, "maxPods", "this change cannot be applied unattended")
 	r.merge(t, "sed -i 's/maxPods: /&1/' clusters/team.yaml")
 	r.runs(t, 1, approved, "is not the saved plan")

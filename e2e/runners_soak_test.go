@@ -90,7 +90,7 @@ func gitlabCommand(t *testing.T, dir string, f *harness.Forge, secrets map[strin
 		variables["CI_PIPELINE_SOURCE"] = "push"
 		delete(variables, "JOB")
 	case on.job == "check":
-		variables = map[string]string{"CI_PIPELINE_SOURCE": "merge_request_event"}
+		variables = map[string]string{"CI_PIPELINE_SOURCE": "merge_request_event", "CI_MERGE_REQUEST_DIFF_BASE_SHA": "HEAD^"}
 	}
 	file, err := filepath.Rel(dir+"/checkout", writeJSON(t, dir+"/variables.yaml", variables))
 	if err != nil {

@@ -8,8 +8,15 @@ check:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
       changes: [clusters/**/*, ci/**/*]
+  variables:
+    GIT_DEPTH: "0"
+    BASE: $CI_MERGE_REQUEST_DIFF_BASE_SHA
   script:
     - ci/pipeline.sh check
+  artifacts:
+    when: always
+    expose_as: preview
+    paths: [plan.md]
 
 # A schedule, or a pipeline that you start on the default branch, selects its job with the variable JOB.
 # To approve a plan, set JOB to up, and PLAN to the ID of the plan.

@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/model/phasetest"
 )
 
 // playRun runs a script in place of a command's work. If the script uses $JOB, which is the process of the job, playRun then
@@ -98,6 +99,18 @@ func TestPipelineAppliesAMergeUnattendedOnlyWithinItsLimits(t *testing.T) {
 		t.Errorf("the drift check must see the previous content, and the other commands the new one:\n%s", seen)
 	}
 	c.wantCalls(t, planAll, drift, listSpecs, limited)
+}
+
+func TestPipelinePreviewsARequestWithoutSecrets(t *testing.T) {
+	c := newCheckout(t, "real")
+	const request = `unset SSH_PRIVATE_KEY CLUSTERCTL_AGE_IDENTITY PUSH_TOKEN; git remote remove origin
+printf %s "$SPEC" >clusters/dev.yaml; git commit --quiet --all --message base
+sed -i 's/kubernetes: {/&kubeletConfig: {maxPods: 51}, /' clusters/dev.yaml; git commit --quiet --all --message request
+BASE=HEAD^ ci/pipeline.sh check >/dev/null; cat plan.md`
+	c.env = append(c.env, "SPEC="+phasetest.SSHSpec("v1.37.4", 1, 1, ""))
+	if summary := c.bash(t, 0, c.dir, request); !strings.Contains(summary, "maxPods") || !strings.Contains(summary, "kubelet") {
+		t.Errorf("the summary is\n%s", summary)
+	}
 }
 
 func TestPipelineGivesEveryJobThePulumiOfTheCache(t *testing.T) {

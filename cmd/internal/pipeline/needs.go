@@ -76,7 +76,7 @@ func problems(c *spec.Cluster, stateInGit bool) (out []string) {
 
 // ownVariables are the variables that the pipeline sets, or hides from clusterctl.
 func ownVariables() []string {
-	return []string{"PUSH_TOKEN", "PUSH_URL", "JOB", "PLAN", "DEADLINE_MINUTES"}
+	return []string{"PUSH_TOKEN", "PUSH_URL", "JOB", "PLAN", "BASE", "DEADLINE_MINUTES"}
 }
 
 // addCredentials adds the secrets that no field of the spec names.

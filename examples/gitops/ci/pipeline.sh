@@ -316,6 +316,13 @@ show_plan() {
   return "$code"
 }
 
+# Compares the specs with those of the commit in BASE. This needs no credentials.
+preview() {
+  mkdir -p "$work/base/clusters"
+  git archive --end-of-options "$BASE" | tar -x -C "$work/base"
+  show_plan --base "$work/base/clusters"
+}
+
 apply_plan() {
   find_specs || return
   clusterctl up "${specs[@]}" --plan "$work/plan.json" --yes --fail-fast "$@" "${arguments[@]}"
@@ -398,7 +405,10 @@ if [ "$job" != check ]; then
 fi
 
 case $job in
-check) clusterctl spec validate clusters/ ;;
+check)
+  clusterctl spec validate clusters/
+  [ -z "${BASE:-}" ] || preview
+  ;;
 plan) save_plan ;;
 up)
   [ -z "${DEADLINE_MINUTES:-}" ] || arguments=(--deadline "$(date -u -d "$DEADLINE_MINUTES minutes" +%FT%TZ)")

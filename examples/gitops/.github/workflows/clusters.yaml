@@ -29,9 +29,15 @@ jobs:
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
         with:
+          fetch-depth: 2
           persist-credentials: false
-      - name: Validate the specs
+      - name: Validate and preview the specs
+        env:
+          BASE: HEAD^ # GitHub checks out a merge, whose first parent is the base.
         run: exec ci/pipeline.sh check
+      - name: Publish the preview
+        if: always()
+        run: '[ ! -s plan.md ] || cat plan.md >>"$GITHUB_STEP_SUMMARY"'
 
   run:
     if: github.event_name != 'pull_request' && github.ref == 'refs/heads/main'
