@@ -26,6 +26,9 @@ func (o *clusterOptions) filteredPlan(p workflow.Plan) view.Plan {
 		for i, w := range shown.Impact.Withdrawals {
 			shown.Impact.Withdrawals[i].What = filter(w.What)
 		}
+		for i, e := range shown.Impact.OtherEffects {
+			shown.Impact.OtherEffects[i].What = filter(e.What)
+		}
 	}
 	for _, note := range p.Notes {
 		shown.Notes = append(shown.Notes, filter(note))

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"slices"
+
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/resource"
 	"clusterctl/phases/checks/check"
@@ -22,9 +24,25 @@ func shownImpact(i *workflow.Impact) *view.Impact {
 		Withdrawals:     shownWithdrawals(i.Withdrawals),
 		Outages:         converted(i.Outages, func(o check.Outage) view.Outage { return view.Outage(o) }),
 		Budgets:         converted(i.Budgets, func(b check.SatisfiedBudget) view.SatisfiedBudget { return view.SatisfiedBudget(b) }),
+		OtherEffects:    otherEffects(i.OfContent),
 		Kinds:           kindNames(i.Kinds()),
 		AddedRecipients: i.Recipients.Added, RemovedRecipients: i.Recipients.Removed, DecryptsState: i.Recipients.Decrypts,
 	}
+}
+
+// otherEffects groups the effects that differ only in their hosts.
+func otherEffects(effects []workflow.Effect) (out []view.OtherEffect) {
+	places := map[workflow.Effect]int{}
+	for _, e := range effects {
+		group := workflow.Effect{Kind: e.Kind, What: e.What}
+		if _, known := places[group]; !known {
+			places[group], out = len(out), append(out, view.OtherEffect{Kind: string(e.Kind), What: e.What})
+		}
+		if shown := &out[places[group]]; e.Host != "" && !slices.Contains(shown.Hosts, e.Host) {
+			shown.Hosts = append(shown.Hosts, e.Host)
+		}
+	}
+	return out
 }
 
 func kindNames(kinds []workflow.ImpactKind) []string {

@@ -23,6 +23,7 @@ type Impact struct {
 	Grants           []Grant        `json:"grants"`
 	Withdrawals      []Withdrawal   `json:"withdrawals"`
 	DeletedData      []string       `json:"deletedData"`
+	OtherEffects     []OtherEffect  `json:"otherEffects"`
 	RequiredFlags    []string       `json:"requiredFlags"`
 	Kinds            []string       `json:"kinds"`      // the values that --allow needs
 	Incomplete       bool           `json:"incomplete"` // some resources could not be inspected
@@ -79,6 +80,24 @@ type Grant struct {
 	Subjects  []string `json:"subjects"`
 }
 
+// OtherEffect is a change of a file or an object that is not known to be harmless.
+type OtherEffect struct {
+	Kind  string   `json:"kind"`
+	What  string   `json:"what"`
+	Hosts []string `json:"hosts,omitempty"`
+}
+
+func otherEffectItems(effects []OtherEffect, names func([]string) string) (out []string) {
+	for _, e := range effects {
+		text := e.Kind + ": " + e.What
+		if len(e.Hosts) > 0 {
+			text += " on " + names(e.Hosts)
+		}
+		out = append(out, text)
+	}
+	return out
+}
+
 // Withdrawal is something that clients or workloads can depend on, and that a run takes away.
 type Withdrawal struct {
 	What   string   `json:"what"`
@@ -133,7 +152,7 @@ func (i Impact) complete() *Impact {
 	i.Grants, i.DeletedData, i.RequiredFlags = orEmpty(i.Grants), orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
 	i.Withdrawals, i.Kinds, i.Outages = orEmpty(i.Withdrawals), orEmpty(i.Kinds), orEmpty(i.Outages)
 	i.AddedRecipients, i.RemovedRecipients = orEmpty(i.AddedRecipients), orEmpty(i.RemovedRecipients)
-	i.Budgets = orEmpty(i.Budgets)
+	i.Budgets, i.OtherEffects = orEmpty(i.Budgets), orEmpty(i.OtherEffects)
 	return &i
 }
 
@@ -197,6 +216,7 @@ func (i Impact) rows(much detail) []impactRow {
 		{"Taken away", withdrawalItems(i.Withdrawals, much)},
 		{keyAccessLabel, i.keyAccess()},
 		{"Data deleted", i.DeletedData},
+		{"Other effects", otherEffectItems(i.OtherEffects, names)},
 		{"Required flags", flags},
 	}, func(r impactRow) bool { return len(r.items) == 0 })
 	for n, r := range rows {

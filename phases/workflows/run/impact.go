@@ -52,6 +52,7 @@ func (r *Run) impact() *session.Impact {
 	out.Evictions, out.Recipients = r.evictions(), r.Recipients
 	out.Grants = newGrants(c.OurAddons(), r.Planned)
 	out.Withdrawals, out.Outages, out.Budgets = r.withdrawals, r.workloads.Outages, r.workloads.Budgets
+	out.OfContent = r.contentEffects(out)
 	for _, w := range r.withdrawals {
 		if w.APIName != "" {
 			out.APIDowntime = append(out.APIDowntime, "permanent for the clients of "+w.APIName)

@@ -20,6 +20,7 @@ import (
 	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/model/survey"
+	"clusterctl/phases/workflows/session"
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
@@ -191,6 +192,16 @@ func TestSecretHostFilesAreHiddenInPlanDiffs(t *testing.T) {
 		got := fmt.Sprint(v.changes()[file.Key()])
 		if c.disclosing != "" && !strings.Contains(got, c.disclosing) || c.disclosing == "" && got != "[{change content (hidden) (hidden)}]" {
 			t.Errorf("%s: got %s", name, got)
+		}
+	}
+}
+
+func TestReclaimPolicyDeleteIsADeletion(t *testing.T) {
+	for policy, want := range map[string]session.ImpactKind{"Delete": session.Deletions, "Retain": session.Custom} {
+		volume, err := resource.ManifestOf(map[string]any{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": map[string]any{"name": "data"},
+			"spec": map[string]any{"persistentVolumeReclaimPolicy": policy}})
+		if got := authoredKind(plan.Step{Verb: plan.Update, Want: volume}); err != nil || got != want {
+			t.Errorf("%s: got kind %q and error %v, want %q", policy, got, err, want)
 		}
 	}
 }

@@ -89,6 +89,7 @@ func (r *Run) impactOf(ctx context.Context, intent Intent) (*session.Impact, err
 func addLater(to, later *session.Impact) {
 	to.Restarts, to.Stops = mergeInterruptions(to.Restarts, later.Restarts), mergeInterruptions(to.Stops, later.Stops)
 	to.Drains, to.DeletedData, to.OfSteps = union(to.Drains, later.Drains), union(to.DeletedData, later.DeletedData), union(to.OfSteps, later.OfSteps)
+	to.OfContent = union(to.OfContent, later.OfContent)
 	to.Withdrawals = slices.Concat(to.Withdrawals, later.Withdrawals)
 	if len(to.APIDowntime) == 0 {
 		to.APIDowntime = later.APIDowntime

@@ -326,7 +326,7 @@ func (p *SavedPlan) check(r *Run) error {
 	if weaker := weakened(p.Safeguards, r.safeguards()); len(weaker) > 0 {
 		return p.refuse(c.Spec, "these safeguards differ from the reviewed ones: "+prose.Few(weaker))
 	}
-	impact.OfSteps = nil // The steps were compared above.
+	impact.OfSteps, impact.OfContent = nil, nil // The steps were compared above.
 	impact.Added = slices.DeleteFunc(impact.Added, func(h inventory.Host) bool { return slices.Contains(newHosts, h.Name) })
 	if _, resumes := pending.Find(r.Unfinished, pending.StoppedRollout); resumes {
 		impact.Outages = nil // The run waits for the replicas that the interrupted drain has evicted.

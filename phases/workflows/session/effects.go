@@ -20,11 +20,13 @@ const (
 	Deletions   ImpactKind = "deletions"
 	Upgrades    ImpactKind = "upgrades"
 	Machines    ImpactKind = "machines"
+	// Custom is a change that has no other kind, and is not known to be harmless.
+	Custom ImpactKind = "custom"
 )
 
 // ImpactKinds returns all kinds.
 func ImpactKinds() []ImpactKind {
-	return []ImpactKind{Restarts, Drains, Downtime, Access, Withdrawals, Deletions, Upgrades, Machines}
+	return []ImpactKind{Restarts, Drains, Downtime, Access, Withdrawals, Deletions, Upgrades, Machines, Custom}
 }
 
 // Effect is one item of an impact. Prompts, saved plans and --allow all compare impacts by their effects.
@@ -103,7 +105,7 @@ func (i *Impact) Effects() (out []Effect) {
 	for _, data := range i.DeletedData {
 		add(Deletions, "delete "+data, cluster)
 	}
-	return append(out, i.OfSteps...)
+	return slices.Concat(out, i.OfSteps, i.OfContent)
 }
 
 // Kinds returns the kinds of an impact's effects, in the order of ImpactKinds.

@@ -65,6 +65,7 @@ type Impact struct {
 	Withdrawals              []withdrawal.Withdrawal
 	DeletedData              []string
 	OfSteps                  []Effect // those that the steps or the provider's changes show, such as deleted objects
+	OfContent                []Effect // those that the files and objects of the steps may have
 	RequiredFlags            []string // that "up" needs to apply the plan
 	Incomplete               bool     // some resources could not be inspected, so the impact may be larger
 }
