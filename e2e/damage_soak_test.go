@@ -282,7 +282,7 @@ func revokeWithout(t *testing.T, s *damageSite, _ string) {
 	leaked, _ := s.Secrets(t).Leaf("", pki.Admin)
 	s.rack.PowerOff(t, worker)
 	s.CLI(t, "certs", "revoke", s.Spec, "--leaked", "kubeconfig", "--yes").Exits(t, 0).Says(t, "when the host is back, run: clusterctl up ",
-		"statefulset default/queue cannot restart while "+worker+" is down", "start the host or remove it from the spec, then run: clusterctl up ")
+		"may have lost access to the API: default/queue-0")
 	for _, plane := range s.Inventory(t).ControlPlanes() {
 		api := kubernetes.NewForConfigOrDie(&rest.Config{Host: components.URL("https", plane.Address.String(), components.APIServerPort),
 			TLSClientConfig: rest.TLSClientConfig{CAData: s.Secrets(t).Trusted(pki.ClusterCA), CertData: leaked.CertPEM, KeyData: leaked.KeyPEM.Reveal()}})

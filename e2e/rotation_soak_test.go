@@ -8,8 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 
+	"clusterctl/components"
+	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/load"
 	"clusterctl/pki"
@@ -49,4 +54,31 @@ func TestALeakedKubeconfigIsWorthNothing(t *testing.T) {
 	}
 	c.Kubectl(t, "--namespace", "kube-system", "rollout", "status", "deployment/coredns", "--timeout=60s")
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+}
+
+// tenantsCannotStopARevocation has a bare pod, a Job, a rollout that cannot finish and an immutable root CA.
+func tenantsCannotStopARevocation(t *testing.T, c *harness.Cluster) {
+	const image = "--image=" + release.PauseImage
+	for _, namespace := range []string{"shop", "frozen"} {
+		c.Kubectl(t, "create", "namespace", namespace)
+		c.Kubectl(t, "--namespace", namespace, "wait", "--for=create", "serviceaccount/default", "configmap/kube-root-ca.crt")
+		c.Kubectl(t, "--namespace", namespace, "create", "deployment", "web", image)
+		c.Kubectl(t, "--namespace", namespace, "rollout", "status", "deployment/web", "--timeout=2m")
+	}
+	c.Kubectl(t, "--namespace=shop", "run", "alone", image)
+	c.Kubectl(t, "--namespace=shop", "create", "job", "backup", image)
+	c.Kubectl(t, "--namespace=shop", "patch", "deployment/web", "--patch", `{"spec":{"template":{"spec":{"nodeSelector":{"no-such":"label"}}}}}`)
+	c.Kubectl(t, "--namespace=frozen", "patch", "configmap/kube-root-ca.crt", "--patch", `{"immutable":true}`)
+	c.Kubectl(t, "--namespace=shop", "wait", "--for=condition=Ready", "pods", "--selector=app!=web", "--timeout=2m")
+
+	leaked, _ := c.Secrets(t).Leaf("", pki.Admin)
+	c.CLI(t, "certs", "revoke", c.Spec, "--leaked", "kubeconfig", "--yes").Exits(t, 0).Says(t,
+		"API access for pods that do not restart in time", "lost access to the API: frozen/web-", "lost access to the API: shop/alone, shop/backup-", ", shop/web-")
+	server := components.URL("https", c.Inventory(t).ControlPlanes()[0].Address.String(), components.APIServerPort)
+	api := kubernetes.NewForConfigOrDie(&rest.Config{Host: server,
+		TLSClientConfig: rest.TLSClientConfig{CAData: c.Secrets(t).Trusted(pki.ClusterCA), CertData: leaked.CertPEM, KeyData: leaked.KeyPEM.Reveal()}})
+	if _, err := api.CoreV1().Secrets("").List(t.Context(), metav1.ListOptions{}); !apierrors.IsUnauthorized(err) {
+		t.Errorf("the leaked certificate is not rejected: %v", err)
+	}
+	c.Kubectl(t, "delete", "namespace", "shop", "frozen")
 }

@@ -16,6 +16,7 @@ func TestEncryptionChangesAndNodeFaults(t *testing.T) {
 		{Name: "AKeyServiceTakesOverAndGoes", Needs: "OnePhaseAloneEncryptsSecrets", Run: keyService},
 		{Name: "FlushedServiceRulesAreNamedAndComeBack", Run: flushedRules},
 		{Name: "AKubeletInACrashLoopIsNoReadyNode", Run: crashingKubelet},
+		{Name: "TenantsCannotStopARevocation", Run: tenantsCannotStopARevocation},
 	})
 }
 

@@ -32,6 +32,26 @@ func (s *Secrets) Fingerprints() []Fingerprint {
 	return out
 }
 
+// KeyIDs identifies the trusted generations of a CA or key, the newest last. The IDs are not secret.
+func (s *Secrets) KeyIDs(m Material) (ids []string) {
+	switch m {
+	case Leaves:
+	case ServiceAccountKeys:
+		for _, key := range s.serviceAccount.trusted() {
+			ids = append(ids, spki(key.public))
+		}
+	case EncryptionKeys:
+		for _, key := range s.encryption.trusted() {
+			ids = append(ids, key.Name)
+		}
+	default:
+		for _, ca := range s.authorities[Authority(m)].trusted() {
+			ids = append(ids, spki(ca.cert.PublicKey))
+		}
+	}
+	return ids
+}
+
 // spki is empty for a key that cannot be encoded, which x509 would not have read.
 func spki(pub crypto.PublicKey) string {
 	der, err := x509.MarshalPKIXPublicKey(pub)

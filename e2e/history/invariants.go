@@ -128,7 +128,13 @@ func (p *Player) revoke(leak string) {
 			p.leaked, _ = credentials(ctx, p.Console(name))
 		}
 	})
-	if p.cli("certs revoke SPEC --yes --leaked", leak).Code != 0 || p.leaked == nil {
+	command := func() { p.cli("certs revoke SPEC --yes --leaked", leak) }
+	if p.unsettled || len(p.faults) > 0 || p.during != nil { // The pod would block the drains that repair the cluster.
+		command()
+	} else {
+		p.withBarePod(command)
+	}
+	if p.last.Code != 0 || p.leaked == nil {
 		return
 	}
 	defer func() { p.leaked = nil }()

@@ -103,3 +103,8 @@ func Copy(to, from string) error {
 	}
 	return nil
 }
+
+// AnnouncesLostAccess matches the warning of a revocation that names a pod of the default namespace.
+func AnnouncesLostAccess(pod string) *regexp.Regexp {
+	return regexp.MustCompile(`lost\s+access\s+to\s+the\s+API:(\s+\S+,)*\s+default/` + regexp.QuoteMeta(pod) + `[,;\s]`)
+}

@@ -16,6 +16,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -85,6 +86,36 @@ func Deployment(name, image string, replicas int32) *appsv1.Deployment {
 	meta := metav1.ObjectMeta{Name: name, Labels: map[string]string{"app": name}}
 	return &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: meta.Labels},
 		Template: corev1.PodTemplateSpec{ObjectMeta: meta, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: name, Image: image}}}}}}
+}
+
+// PodWithCA returns a pod that mounts the cluster's CA. Unless ownerKind is empty, it has a controller of the same name.
+func PodWithCA(name, image, ownerKind string) *corev1.Pod {
+	ca := corev1.VolumeProjection{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: corev1.LocalObjectReference{Name: "kube-root-ca.crt"}}}
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.PodSpec{
+		Containers: []corev1.Container{{Name: name, Image: image}},
+		Volumes:    []corev1.Volume{{Name: "ca", VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{ca}}}}},
+	}}
+	if ownerKind != "" {
+		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: ownerKind, Name: name, UID: types.UID(name), Controller: new(true)}}
+	}
+	if ownerKind == "Job" {
+		pod.OwnerReferences[0].APIVersion, pod.Spec.RestartPolicy = "batch/v1", corev1.RestartPolicyNever
+	}
+	return pod
+}
+
+// withBarePod calls do while the tenant has a pod that nothing can restart.
+func (p *Player) withBarePod(do func()) {
+	ctx, pod := p.T.Context(), PodWithCA("bare", p.Image, "")
+	p.eachServer(p.spec.planes[:1], func(_ string, api kubernetes.Interface) {
+		_, err := api.CoreV1().Pods("default").Create(ctx, pod, metav1.CreateOptions{})
+		p.must(err)
+	})
+	p.Pass(10 * time.Second)
+	do()
+	p.eachServer(p.spec.planes[:1], func(_ string, api kubernetes.Interface) {
+		p.must(api.CoreV1().Pods("default").Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))}))
+	})
 }
 
 // addTenant creates two Deployments and a bound local volume.

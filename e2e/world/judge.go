@@ -33,7 +33,11 @@ const (
 	downgrade
 	unlisted
 	noEviction
+	lostAccess
 )
+
+// podTrust precedes the name of a pod in the vital of its trust.
+const podTrust = "the trust of a pod: "
 
 var (
 	stopsControlPlane = regexp.MustCompile(`^stop (etcd|kube-apiserver)`)
@@ -41,8 +45,11 @@ var (
 )
 
 // pattern returns what a run must have printed to excuse a step, or nil.
-func (e excuse) pattern(s *step) *regexp.Regexp {
-	switch {
+func (v vital) pattern(s *step) *regexp.Regexp {
+	switch e := v.unless; {
+	case e == lostAccess:
+		pod, _, _ := strings.Cut(strings.TrimPrefix(v.name, podTrust), " ")
+		return history.AnnouncesLostAccess(pod)
 	case e == outage && stopsControlPlane.MatchString(s.what):
 		return history.AnnouncesOutage
 	case e == noDrain && strings.HasPrefix(s.what, "data "): // A restore brings back the pods of the backup.
@@ -72,7 +79,7 @@ func (w *World) judge(s *step) {
 		// A pod's readiness follows a fault with a delay, and no process ends it by starting.
 		if s != nil && w.held[v] && !holds && (!s.started || v.unless != noDrain) {
 			text := fmt.Sprintf("a step costs %s: %.80s on %s", v.name, s.what, s.host)
-			w.violations = append(w.violations, history.Violation{Text: text, Unless: v.unless.pattern(s)})
+			w.violations = append(w.violations, history.Violation{Text: text, Unless: v.pattern(s)})
 		}
 		w.held[v] = holds
 	}

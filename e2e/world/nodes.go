@@ -11,6 +11,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 )
 
 const nodeGrace = 50 * time.Second
@@ -195,7 +196,7 @@ const (
 
 func (db *database) publishCA(ca string) {
 	for namespace := range db.in("namespaces", "") {
-		if have := get[*corev1.ConfigMap](db, "configmaps", namespace, caConfigMap); have == nil || have.Data["ca.crt"] != ca {
+		if have := get[*corev1.ConfigMap](db, "configmaps", namespace, caConfigMap); have == nil || have.Data["ca.crt"] != ca && !ptr.Deref(have.Immutable, false) {
 			meta := named(namespace, caConfigMap)
 			meta.ManagedFields = []metav1.ManagedFieldsEntry{{Time: new(metav1.Now())}}
 			db.put("configmaps", &corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"ca.crt": ca}})

@@ -64,7 +64,7 @@ func (w *World) vitals() map[vital]bool {
 		}
 		for _, p := range list(server.storage, "pods", "default", podReady) {
 			if m := w.byName[p.Spec.NodeName]; !m.isolated && m.files[podCAs+p.Name] != nil && server.storage.includes(server.name) {
-				out[vital{"the trust of a pod: " + p.Name + " in " + server.name, never}] = w.trusts(m.files[podCAs+p.Name], server.now("tls-cert-file"))
+				out[vital{podTrust + p.Name + " in " + server.name, lostAccess}] = w.trusts(m.files[podCAs+p.Name], server.now("tls-cert-file"))
 			}
 		}
 	}

@@ -137,8 +137,9 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 		Use:   "revoke SPEC --leaked WHAT",
 		Short: "Replace compromised CAs and keys",
 		Long: "Kubernetes does not support certificate revocation, so this command replaces the signing CA and all\n" +
-			"its certificates. Pods are restarted, and all previously issued kubeconfigs stop working. After an\n" +
-			"interruption, run the same command again: it finishes the interrupted rotation, and then starts a new one.\n" +
+			"its certificates. All previously issued kubeconfigs stop working. Pods get at most 15 minutes to restart.\n" +
+			"The command then continues without them, and names those that may have lost access to the API.\n" +
+			"To resume after an interruption, run the same command again.\n" +
 			"The leaked credential may work until the command succeeds. An unreachable worker is skipped, and needs\n" +
 			"\"up\" when it is back.\n\n" +
 			"With --leaked state, the command also replaces the SSH key that clusterctl has generated. It exits with 1\n" +

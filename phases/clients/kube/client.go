@@ -51,10 +51,6 @@ type Client struct {
 	metadata metadata.Interface
 	mapper   meta.ResettableRESTMapper
 	config   *rest.Config
-
-	// OnStalledRestart may be nil. Otherwise, Distrusting omits each workload whose restart waits for a node that is
-	// down, and passes it to this function.
-	OnStalledRestart func(w Workload, node string)
 }
 
 // New gives a client whose connections are opened by dial.

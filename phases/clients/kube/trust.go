@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/cert"
+	"k8s.io/utils/ptr"
 )
 
 const (
@@ -43,6 +45,15 @@ func (w Workload) String() string {
 // Distrusting returns the workloads with pods that began before their namespace had these authorities, or before a moment:
 // programs may read them only when they start. It is an error when a namespace does not have them yet.
 func (c *Client) Distrusting(ctx context.Context, authorities []byte, moment time.Time) (out []Workload, err error) {
+	published, err := c.RootCAs(ctx, metav1.NamespaceAll, authorities)
+	if err != nil {
+		return nil, err
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(published)) {
+		if published[namespace].Outdated {
+			return nil, fmt.Errorf("pods in namespace %s have not received the new CA yet", namespace)
+		}
+	}
 	seen := map[Workload]bool{}
 	err = c.EachDistrusting(ctx, authorities, moment, func(w Workload, _ *corev1.Pod) {
 		if !seen[w] {
@@ -52,7 +63,8 @@ func (c *Client) Distrusting(ctx context.Context, authorities []byte, moment tim
 	return out, err
 }
 
-// EachDistrusting calls visit for each pod that makes its workload a result of Distrusting. Without namespaces, it reads all.
+// EachDistrusting calls visit for each pod that makes its workload a result of Distrusting. If a namespace lacks the CAs,
+// so do all of its pods. Without namespaces, it reads all.
 func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment time.Time, visit func(Workload, *corev1.Pod), namespaces ...string) error {
 	down, err := SilentNodes(ctx, c)
 	if err != nil {
@@ -62,7 +74,7 @@ func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment
 		namespaces = []string{metav1.NamespaceAll}
 	}
 	for _, namespace := range namespaces {
-		since, err := c.trustedSince(ctx, namespace, authorities)
+		published, err := c.RootCAs(ctx, namespace, authorities)
 		if err != nil {
 			return err
 		}
@@ -70,22 +82,14 @@ func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment
 		if err != nil {
 			return err
 		}
-		stalled, err := c.stalledSets(ctx, namespace, down, since)
-		if err != nil {
-			return err
-		}
 		err = EachPod(ctx, c, namespace, metav1.ListOptions{FieldSelector: "status.phase=Running"}, func(p *corev1.Pod) {
-			late := since[p.Namespace]
+			late := published[p.Namespace].Since
 			if moment.After(late) {
 				late = moment
 			}
-			if down[p.Spec.NodeName] || !readsTrust(*p) || !BeganBefore(p, late.Add(TrustLag)) {
-				return
-			}
-			if w := workloadOf(*p, owners); stalled[w] != "" {
-				c.OnStalledRestart(w, stalled[w])
-			} else {
-				visit(w, p)
+			old := published[p.Namespace].Outdated || BeganBefore(p, late.Add(TrustLag))
+			if old && readsTrust(*p) && !down[p.Spec.NodeName] {
+				visit(workloadOf(*p, owners), p)
 			}
 		})
 		if err != nil {
@@ -95,57 +99,37 @@ func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment
 	return nil
 }
 
-// stalledSets returns the StatefulSets that were restarted after their namespace got the CAs, and that have a pod on a node
-// that is down, each with that node. Their controller never replaces such a pod, and might not recreate evicted ones.
-func (c *Client) stalledSets(ctx context.Context, namespace string, down map[string]bool, since map[string]time.Time) (map[Workload]string, error) {
-	out := map[Workload]string{}
-	if len(down) == 0 || c.OnStalledRestart == nil {
-		return out, nil
-	}
-	sets, err := c.AppsV1().StatefulSets(namespace).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("cannot list StatefulSets: %w", err)
-	}
-	restarted := slices.DeleteFunc(sets.Items, func(s appsv1.StatefulSet) bool {
-		at, err := time.Parse(time.RFC3339, s.Spec.Template.Annotations[restartedAnnotation])
-		return err != nil || at.Before(since[s.Namespace])
-	})
-	if len(restarted) == 0 {
-		return out, nil
-	}
-	err = EachPod(ctx, c, namespace, metav1.ListOptions{}, func(p *corev1.Pod) {
-		if down[p.Spec.NodeName] && slices.ContainsFunc(restarted, func(s appsv1.StatefulSet) bool { return metav1.IsControlledBy(p, &s) }) {
-			out[workloadOf(*p, nil)] = p.Spec.NodeName
-		}
-	})
-	if err != nil {
-		return nil, fmt.Errorf("cannot list pods: %w", err)
-	}
-	return out, nil
-}
-
 // Restartable reports whether RestartPods can restart the workload.
 func (w Workload) Restartable() bool {
 	return w.Kind == "Deployment" || w.Kind == "DaemonSet" || w.Kind == "StatefulSet"
 }
 
-// trustedSince returns when each namespace got the authorities.
-func (c *Client) trustedSince(ctx context.Context, namespace string, authorities []byte) (map[string]time.Time, error) {
+// RootCA is the state of a namespace's ConfigMap kube-root-ca.crt.
+type RootCA struct {
+	Since     time.Time // of its last change
+	Outdated  bool      // it has other CAs than the cluster
+	Immutable bool      // Kubernetes cannot update it
+}
+
+// RootCAs compares the ConfigMap of a namespace, or those of all namespaces, with the cluster's CAs.
+func (c *Client) RootCAs(ctx context.Context, namespace string, authorities []byte) (map[string]RootCA, error) {
 	list, err := c.CoreV1().ConfigMaps(namespace).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + trustName})
 	if err != nil {
 		return nil, fmt.Errorf("cannot list root CA ConfigMaps: %w", err)
 	}
-	out := map[string]time.Time{}
+	out := map[string]RootCA{}
 	for _, m := range list.Items {
-		if !bytes.Equal(bytes.TrimSpace([]byte(m.Data[trustKey])), bytes.TrimSpace(authorities)) {
-			return nil, fmt.Errorf("pods in namespace %s have not received the new CA yet", m.Namespace)
+		ca := RootCA{
+			Since:     m.CreationTimestamp.Time,
+			Outdated:  !bytes.Equal(bytes.TrimSpace([]byte(m.Data[trustKey])), bytes.TrimSpace(authorities)),
+			Immutable: ptr.Deref(m.Immutable, false),
 		}
-		out[m.Namespace] = m.CreationTimestamp.Time
 		for _, f := range m.ManagedFields {
-			if f.Time != nil && f.Time.After(out[m.Namespace]) {
-				out[m.Namespace] = f.Time.Time
+			if f.Time != nil && f.Time.After(ca.Since) {
+				ca.Since = f.Time.Time
 			}
 		}
+		out[m.Namespace] = ca
 	}
 	return out, nil
 }

@@ -58,6 +58,7 @@ type Request struct {
 	KnownIsolated []string
 	Clean         []string // the hosts named with --allow-remove
 	Revokes       string   // the leaked credential that the run revokes; may be empty
+	RevokedKeys   []string // see state.Identity.LeakedKeys
 	Purge         bool     // delete the data of removed hosts and objects
 	Teardown      bool     // remove the whole cluster
 

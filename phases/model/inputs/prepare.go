@@ -246,8 +246,8 @@ func (p Prepared) Save(dir *state.Dir) error {
 	id.Format, id.Adoption = p.Cluster.Format, p.Cluster.NextAdoption()
 	id.Uncleaned = p.Cluster.StillUncleaned()
 	id.Schedulable = new(p.Cluster.Spec.PlanesSchedulable())
-	if what := p.Cluster.Revokes; what != "" && !slices.Contains(id.Leaked, what) {
-		id.Leaked = append(slices.Clone(id.Leaked), what)
+	if what := p.Cluster.Revokes; what != "" {
+		id.StartRevocation(what, p.Cluster.RevokedKeys)
 	}
 	if records := p.Cluster.BundleRecords(); records != nil {
 		id.Bundles = records

@@ -47,6 +47,8 @@ type Identity struct {
 	Uncleaned []inventory.Host `json:"uncleanedHosts,omitzero"`
 	// Leaked lists the credentials whose revocation is due or has started, and has not finished, as --leaked names them.
 	Leaked []string `json:"leaked,omitempty"`
+	// LeakedKeys has, for each revocation that has started, the IDs of the keys that it must drop. See pki.Secrets.KeyIDs.
+	LeakedKeys map[string][]string `json:"leakedKeys,omitempty"`
 	// LoginKey vouches for the SSH key files, which are not signed.
 	LoginKey LoginKey `json:"loginKey,omitzero"`
 	// UsedPlans lists the IDs of the latest saved plans that were applied completely, the oldest first.

@@ -17,8 +17,8 @@ func (w *Workflow) foresee(request rotation.Request) error {
 	if err != nil {
 		return err
 	}
-	revokes := w.intent.Leaked != ""
-	stages := rotation.Foresee(stored, request, revokes)
+	revokes := request.Revokes
+	stages := rotation.Foresee(stored, request)
 	w.outlook = &run.Outlook{RestartsPods: stages.RestartsPods}
 	if len(stages.Turns) > 0 {
 		w.outlook.Last = new(w.intent)

@@ -29,7 +29,7 @@ func (w *Workflow) replacePods(ctx context.Context, pods map[string][]types.UID,
 
 // renewAgentTokens implements rotation.Rotator.RenewAgentTokens. An agent on a node that is down copies a new token when it starts.
 func (w *Workflow) renewAgentTokens(ctx context.Context, since time.Time, confirmed bool) error {
-	if w.intent.Leaked != "" { // A revocation has restarted all pods.
+	if w.intent.Leaked != "" { // A revocation has restarted the pods, or names them.
 		return nil
 	}
 	agent := w.Spec.Spec.Network.Agent()

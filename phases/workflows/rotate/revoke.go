@@ -5,27 +5,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"clusterctl/phases/checks/withdrawal"
 	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/command"
+	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/model/survey"
 	"clusterctl/phases/workflows/rotation"
 	"clusterctl/phases/workflows/run"
 	"clusterctl/phases/workflows/session"
 	"clusterctl/pki"
+	"clusterctl/provision"
+	"clusterctl/provision/host/sshkey"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
-// Revoke replaces the materials behind a leaked credential. It completes without unreachable workers. Until it has
-// completed, the state records that the credential may still work.
+// Revoke replaces the materials behind a leaked credential. It completes without unreachable workers, and without the
+// pods that it cannot restart. Until it has completed, the state records that the credential may still work.
 func Revoke(ctx context.Context, s session.Session, leaked string, materials []pki.Material) (*run.Result, error) {
 	stored, err := s.Keys()
 	if err != nil {
@@ -33,17 +37,26 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	}
 	s, end := s.StayVisible()
 	defer end()
+	s.SkipChecks = append(slices.Clone(s.SkipChecks), spec.WorkloadsCheck) // A pod without API access may never become ready.
 	w := New(s, command.Revoke)
 	w.intent.Isolated = w.awaitIsolatedWorkers(ctx)
 	w.intent.Leaked = leaked
 	if materials, err = lockingOutRemovedServers(s, materials); err != nil {
 		return nil, err
 	}
-	managed, err := w.stages.Managed(materials)
-	if err := cmp.Or(err, w.foresee(rotation.Request{Materials: managed, RestartPods: true})); err != nil {
+	if materials, err = w.stages.Managed(materials); err != nil {
 		return nil, err
 	}
-	err = w.revoke(ctx, stored, materials)
+	if w.intent.LeakedKeys, err = w.keysToRevoke(stored, materials); err != nil {
+		return nil, err
+	}
+	if err := w.foreseeRevocation(ctx, stored, materials); err != nil {
+		return nil, err
+	}
+	err = w.revoke(ctx, materials)
+	for _, text := range w.lostAccess {
+		s.Warnf("pods", "%s", text)
+	}
 	if err == nil && leaked == run.LeakedState {
 		s.Warnf("certificates", "the leaked state gave access to more than clusterctl can replace; %s", remedy.Text(
 			"change the credentials in your Secrets, in userData and in files on the hosts, such as those of registries, buckets, webhooks and an external etcd; "+
@@ -98,35 +111,133 @@ func lockingOutRemovedServers(s session.Session, materials []pki.Material) ([]pk
 	return materials, err
 }
 
-// revoke ends the trust in what the materials have signed. Pods first get new tokens and the new CA. A rotation that was
-// begun earlier would drop only the key before the leaked one, so it is finished first.
-func (w *Workflow) revoke(ctx context.Context, stored *pki.Secrets, materials []pki.Material) error {
-	stalled := map[string]string{} // the node that each workload waits for
-	w.stages.Inspect = func(ctx context.Context, do func(*access.Clients) error) error {
-		return w.inspect(ctx, func(c *access.Clients) error {
-			c.Kube.OnStalledRestart = func(workload kube.Workload, node string) { stalled[workload.String()] = node }
-			return do(c)
-		})
+// leakedKeys are the IDs of the keys that a revocation must drop.
+type leakedKeys []string
+
+// open reports whether a material still has a leaked key, or a rotation that is not finished.
+func (l leakedKeys) open(keys *pki.Secrets, m pki.Material) bool {
+	return keys.Stage(m) != pki.Idle || l.survives(keys, m)
+}
+
+// survives reports whether a leaked key would remain after the present rotation of a material, if there is one.
+func (l leakedKeys) survives(keys *pki.Secrets, m pki.Material) bool {
+	ids := keys.KeyIDs(m)
+	return slices.Contains(l, ids[len(ids)-1])
+}
+
+// predates reports whether a material's open rotation leads to a leaked key, so that another one must follow.
+func (l leakedKeys) predates(keys *pki.Secrets, m pki.Material) bool {
+	return keys.Stage(m) != pki.Idle && l.survives(keys, m)
+}
+
+// keysToRevoke returns the keys of an unfinished revocation of the same credential, or else all present keys.
+func (w *Workflow) keysToRevoke(stored *pki.Secrets, materials []pki.Material) (leakedKeys, error) {
+	id, _, err := w.State.Identity()
+	if err != nil {
+		return nil, err
 	}
-	defer func() {
-		for _, workload := range slices.Sorted(maps.Keys(stalled)) {
-			w.Warnf("pods", "%s cannot restart while %s is down, so its other pods may lose access to the API; %s", workload, stalled[workload],
-				remedy.Textf("start the host or remove it from the spec, then run: clusterctl up %s", w.Spec.Path))
+	recorded := leakedKeys(id.LeakedKeys[w.intent.Leaked])
+	resumes := len(recorded) > 0 && slices.ContainsFunc(materials, func(m pki.Material) bool { return recorded.open(stored, m) })
+	if resumes && w.intent.Leaked == run.LeakedState { // An SSH key that a host still accepts may have read the new keys.
+		revoked, err := sshkey.Revoked(provision.LoginKeyPath(w.State.Path()))
+		resumes = err == nil && len(revoked) == 0
+	}
+	if resumes {
+		w.Warnf("certificates", "resuming the unfinished revocation, which keeps the new keys that it has created; %s",
+			remedy.Text("if a credential has leaked since it started, run the command again after it has succeeded"))
+		return recorded, nil
+	}
+	var all leakedKeys
+	for _, m := range pki.Materials() { // A retry may have to replace more than this attempt.
+		all = append(all, stored.KeyIDs(m)...)
+	}
+	return all, nil
+}
+
+// foreseeRevocation records what is left to do, and which pods may lose access to the API.
+func (w *Workflow) foreseeRevocation(ctx context.Context, stored *pki.Secrets, materials []pki.Material) error {
+	leaked, request := leakedKeys(w.intent.LeakedKeys), rotation.Request{RestartPods: true, Revokes: true}
+	for _, m := range materials {
+		if !leaked.open(stored, m) {
+			continue
 		}
-	}()
-	begun := slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return stored.Stage(m) == pki.Idle })
-	for _, some := range [][]pki.Material{begun, materials} {
-		used := slices.DeleteFunc(slices.Clone(some), func(m pki.Material) bool { return !rotation.UsedByOthers(m) })
-		for _, request := range []rotation.Request{{Materials: some, RestartPods: true, AtOnce: true}, {Materials: used, DropFormer: true, AtOnce: true}} {
-			if len(request.Materials) == 0 {
-				continue
-			}
-			if err := w.Advance(ctx, request); err != nil {
-				return err
-			}
+		request.Materials = append(request.Materials, m)
+		if !leaked.survives(stored, m) {
+			request.Resumed = append(request.Resumed, m)
+		}
+	}
+	if err := w.foresee(request); err != nil {
+		return err
+	}
+	if w.outlook.RestartsPods || stored.Stage(clusterCA) == pki.Switched {
+		loss := withdrawal.Withdrawal{What: "API access for pods that do not restart in time", Users: w.stages.PodsAtRisk(ctx, w.outlook.RestartsPods)}
+		if w.outlook.RestartsPods {
+			loss.Unseen = "which rollouts will get stuck"
+		}
+		if len(loss.Users) > 0 || loss.Unseen != "" {
+			w.outlook.Withdrawals = slices.Insert(w.outlook.Withdrawals, 0, loss)
 		}
 	}
 	return nil
+}
+
+const clusterCA = pki.Material(pki.ClusterCA)
+
+// revoke drops the leaked keys. A rotation that was begun earlier would drop only the key before the leaked one, so it is
+// finished first. The rewrite of Secrets comes last, because a webhook or a lack of space can stop it.
+func (w *Workflow) revoke(ctx context.Context, materials []pki.Material) error {
+	leaked := leakedKeys(w.intent.LeakedKeys)
+	passes := []func(*pki.Secrets, pki.Material) bool{leaked.predates, leaked.open}
+	for _, due := range passes {
+		keys, err := w.Keys()
+		if err != nil {
+			return err
+		}
+		some := slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool {
+			if m == pki.EncryptionKeys { // It only shares the restarts that bring a new key to the API servers.
+				return !due(keys, m) || keys.Stage(m) != pki.Idle || inputs.KMS(w.Spec) != nil
+			}
+			return !due(keys, m)
+		})
+		if err := w.replaceSigners(ctx, some); err != nil {
+			return err
+		}
+	}
+	for _, due := range passes {
+		keys, err := w.Keys()
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(materials, pki.EncryptionKeys) || !due(keys, pki.EncryptionKeys) {
+			continue
+		}
+		if err := w.Advance(ctx, rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err != nil {
+			return fmt.Errorf("the leaked CAs and signing keys are no longer trusted, but the encryption key is not replaced yet: %w", err)
+		}
+	}
+	return nil
+}
+
+// replaceSigners takes CAs and signing keys to the end of one rotation. Pods first get new tokens and the new CA.
+func (w *Workflow) replaceSigners(ctx context.Context, materials []pki.Material) error {
+	if len(materials) == 0 {
+		return nil
+	}
+	if err := w.Advance(ctx, rotation.Request{Materials: materials, RestartPods: w.outlook.RestartsPods, AtOnce: true, Revokes: true}); err != nil {
+		return err
+	}
+	keys, err := w.Keys()
+	if err != nil {
+		return err
+	}
+	trusted := slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return !rotation.UsedByOthers(m) || keys.Stage(m) == pki.Idle })
+	if len(trusted) == 0 {
+		return nil
+	}
+	if slices.Contains(trusted, clusterCA) { // Afterwards, the time at which a namespace got the new CA is unknown.
+		w.lostAccess = w.stages.LostAccess(ctx)
+	}
+	return w.Advance(ctx, rotation.Request{Materials: trusted, DropFormer: true, AtOnce: true, Revokes: true})
 }
 
 // explainFailure adds to an error whether the leaked credential still works, and how to continue.
@@ -150,6 +261,6 @@ func (w *Workflow) closeRevocation() error {
 	if err != nil {
 		return err
 	}
-	id.Leaked = slices.DeleteFunc(id.Leaked, func(what string) bool { return what == w.intent.Leaked })
+	id.FinishRevocation(w.intent.Leaked)
 	return w.State.SaveIdentity(id)
 }

@@ -69,6 +69,7 @@ type Workflow struct {
 	outlook          *run.Outlook // of the whole command; nil until its request is known
 	certificatesOnly bool         // see reissue
 	omitted          []string     // the unreachable workers that the command succeeds without
+	lostAccess       []string     // the warnings about the pods that a revocation could not restart
 }
 
 // New starts the workflow of a command.
@@ -117,7 +118,11 @@ func (w *Workflow) Advance(ctx context.Context, request rotation.Request) (err e
 	if err = w.awaitNewCertificates(ctx); err != nil {
 		return remedy.With(fmt.Errorf("the rotation finished, but verification failed: %w", err), "for details: clusterctl certs check %s", w.Spec.Path)
 	}
-	return w.stages.CheckDependents(ctx, request.Materials)
+	if err = w.stages.CheckDependents(ctx, request.Materials); err != nil && request.Revokes && ctx.Err() == nil {
+		w.Warnf("certificates", "%v", err)
+		return nil
+	}
+	return err
 }
 
 // Stage applies a key change to all hosts in one run. It prompts unless confirmed is set.

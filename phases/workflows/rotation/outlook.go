@@ -18,8 +18,10 @@ type Outlook struct {
 	EndsTokens      bool
 }
 
-// Foresee returns the outlook of a request. With revokes, the command finishes the open rotations, and then runs a whole one.
-func Foresee(stored *pki.Secrets, r Request, revokes bool) (out Outlook) {
+// Foresee returns the outlook of a request. A revocation finishes the open rotations, and then runs a whole one of each
+// material that it does not resume.
+func Foresee(stored *pki.Secrets, r Request) (out Outlook) {
+	revokes := r.Revokes
 	for _, m := range r.Materials {
 		stage, isCA := stored.Stage(m), m == pki.Material(pki.ClusterCA)
 		ends := false // the trust in what others hold
@@ -34,10 +36,12 @@ func Foresee(stored *pki.Secrets, r Request, revokes bool) (out Outlook) {
 			ends = stage == pki.Switched && r.DropFormer
 		case !revokes && isCA && !r.AtOnce && !stored.Announced(): // The command pauses after its first run.
 		default:
-			ends, out.RestartsPods = revokes || isCA, out.RestartsPods || isCA && r.RestartPods
+			resumed := slices.Contains(r.Resumed, m)
+			ends = revokes || isCA
+			out.RestartsPods = out.RestartsPods || isCA && r.RestartPods && (!resumed || stage == pki.Introduced)
 			out.Turns = append(out.Turns, func(s *pki.Secrets, in inputs.Sources) error {
 				var err error
-				if revokes && stage != pki.Idle {
+				if revokes && stage != pki.Idle && !resumed {
 					err = finishWholly(s, m, in)
 				}
 				if err == nil && s.Stage(m) == pki.Idle {

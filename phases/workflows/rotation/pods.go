@@ -81,7 +81,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		if err != nil {
 			return err
 		}
-		for _, text := range describeEvictions(left, strategies) {
+		for _, text := range describeEvictions(left, strategies, r) {
 			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "pods", Text: text})
 		}
 		if err := restartPods(ctx, e.Kube, others); err != nil {
@@ -110,7 +110,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 }
 
 // evictionNotes tells the plan which workloads a restart would evict. If the API does not respond, renewPods names them later.
-func (o *Rotator) evictionNotes(ctx context.Context) (notes []string) {
+func (o *Rotator) evictionNotes(ctx context.Context, r Request) (notes []string) {
 	_ = o.Inspect(ctx, func(e *access.Clients) error {
 		var since time.Time
 		if e.Cluster.Secrets.Stage(pki.Material(pki.ClusterCA)) == pki.Idle { // No pod has the next CA yet.
@@ -121,19 +121,23 @@ func (o *Rotator) evictionNotes(ctx context.Context) (notes []string) {
 			return err
 		}
 		strategies, err := e.Kube.Strategies(ctx)
-		notes = describeEvictions(left, strategies)
+		notes = describeEvictions(left, strategies, r)
 		return err
 	})
 	return notes
 }
 
-func describeEvictions(restarted []kube.Workload, strategies map[kube.Workload]kube.Strategy) []string {
+func describeEvictions(restarted []kube.Workload, strategies map[kube.Workload]kube.Strategy, r Request) []string {
 	manual := slices.DeleteFunc(slices.Clone(restarted), func(w kube.Workload) bool { return !strategies[w].Manual })
 	if len(manual) == 0 {
 		return nil
 	}
-	return []string{"these workloads do not roll by themselves, so the restart evicts their pods one node at a time: " + listed(manual) +
-		"; a new pod of an OnDelete workload gets its current template, including staged changes; the run waits for a new pod that needs a manual step, such as unsealing"}
+	pace, patience := "one node at a time", "waits"
+	if r.Revokes {
+		pace, patience = "one at a time", "waits only briefly"
+	}
+	return []string{"these workloads do not roll by themselves, so the restart evicts their pods " + pace + ": " + listed(manual) +
+		"; a new pod of an OnDelete workload gets its current template, including staged changes; the run " + patience + " for a new pod that needs a manual step, such as unsealing"}
 }
 
 // afterTrustLag extends the check that the CA is published. If pods must restart, it passes only after kube.TrustLag,
@@ -154,17 +158,40 @@ func afterTrustLag(published func(context.Context) error, mustRestart func() boo
 	}
 }
 
+// restartMethod is how an old pod gets replaced.
+type restartMethod int
+
+const (
+	underWay   restartMethod = iota // by an earlier restart of its workload, or by daemonRoller
+	byRollout                       // of its workload
+	byEviction                      // because its controller recreates it, but has no rolling restart
+	never                           // it has no controller, or runs to completion
+)
+
+func restartMethodOf(w kube.Workload, s kube.Strategy, p *corev1.Pod) restartMethod {
+	switch {
+	case s.Replaces(p), s.Manual && kube.DaemonPod(p):
+		return underWay
+	case s.Manual:
+		return byEviction
+	case w.Restartable():
+		return byRollout
+	case metav1.GetControllerOfNoCopy(p) != nil && !kube.StaticPod(p) && !kube.RunsToCompletion(p):
+		return byEviction
+	}
+	return never
+}
+
 // podsToEvict returns, by node, the pods without the new CA whose controller recreates them but has no rolling restart,
 // such as an operator or a StatefulSet with OnDelete. It also returns the workloads that need a restart for their other pods.
 func podsToEvict(ctx context.Context, api *kube.Client, strategies map[kube.Workload]kube.Strategy, authorities []byte, since time.Time) (
 	evicted map[string][]types.UID, others []kube.Workload, err error) {
 	evicted = map[string][]types.UID{}
 	err = api.EachDistrusting(ctx, authorities, since, func(w kube.Workload, p *corev1.Pod) {
-		switch s := strategies[w]; {
-		case s.Replaces(p), s.Manual && kube.DaemonPod(p): // See daemonRoller.
-		case s.Manual, !w.Restartable() && metav1.GetControllerOfNoCopy(p) != nil && !kube.StaticPod(p) && !kube.RunsToCompletion(p):
+		switch method := restartMethodOf(w, strategies[w], p); {
+		case method == byEviction:
 			evicted[p.Spec.NodeName] = append(evicted[p.Spec.NodeName], p.UID)
-		case !slices.Contains(others, w):
+		case method != underWay && !slices.Contains(others, w):
 			others = append(others, w)
 		}
 	})

@@ -63,6 +63,11 @@ type Request struct {
 	Back bool
 	// AtOnce does not wait for people to have kubeconfigs that trust a new authority of the cluster, nor for tokens to end.
 	AtOnce bool
+	// Revokes keeps workloads from delaying the end of a leaked credential: pods get a limited time to restart, and the
+	// rewrite of Secrets is left to a later request.
+	Revokes bool
+	// Resumed lists the materials whose open rotation the same revocation has started. Only Foresee reads it.
+	Resumed []pki.Material
 }
 
 // Managed leaves out the authority of an etcd that is somebody else's; asked for alone it is refused.
@@ -105,7 +110,7 @@ func (o *Rotator) Advance(ctx context.Context, r Request) error {
 		}
 		if m == pki.Material(pki.ClusterCA) && r.RestartPods && !o.confirmed {
 			c.turn.Notes = append(c.turn.Notes, "in addition to this plan, the command restarts each workload whose pods started before the new CA, including the add-ons")
-			c.turn.Notes = append(c.turn.Notes, o.evictionNotes(ctx)...)
+			c.turn.Notes = append(c.turn.Notes, o.evictionNotes(ctx, r)...)
 		}
 		if m == pki.ServiceAccountKeys && r.AtOnce && (c.drop || !r.DropFormer) { // A revocation drops the key in a later request.
 			c.turn.Notes = append(c.turn.Notes, "the command invalidates all service account tokens that the previous key has signed, without waiting for them to expire")
@@ -224,12 +229,19 @@ func (o *Rotator) proceed(ctx context.Context, c *course, r Request) (bool, erro
 		if c.tells {
 			return false, o.tellPeople()
 		}
-		err = o.renewPods(ctx, r)
+		if r.Revokes {
+			err = o.restartPodsInTime(ctx)
+		} else {
+			err = o.renewPods(ctx, r)
+		}
 	case stage == pki.Introduced && c.material == pki.ServiceAccountKeys:
 		if ready, err := o.awaitVerifiers(ctx, r); !ready {
 			return false, err
 		}
 	case stage == pki.Switched && c.material == pki.EncryptionKeys:
+		if r.Revokes {
+			return false, nil
+		}
 		err = o.rewriteSecrets(ctx)
 	}
 	c.turn = Changes(c.material)[stage]

@@ -68,7 +68,7 @@ func (r *Run) settle(ctx context.Context) error {
 	if err := errors.Join(r.prune(ctx), r.recordCloudResources(ctx)); err != nil {
 		return err
 	}
-	if r.Intent.KeyChange.Apply == nil {
+	if r.Intent.KeyChange.Apply == nil && r.Intent.Command != command.Revoke {
 		r.addonError = gate.Settle(ctx, e, r.Screen)
 	}
 	if ctx.Err() != nil {

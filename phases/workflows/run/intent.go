@@ -44,6 +44,7 @@ type Intent struct {
 	WithoutBundle bool // the run installs no binaries, and uses the stored keys as they are
 	KeyChange     inputs.KeyChange
 	Leaked        string          // the credential that a revocation is for
+	LeakedKeys    []string        // see state.Identity
 	LoginKey      *LoginKey       // shared by the runs of a revocation
 	Backup        *cluster.Backup // replaces etcd's data
 	Replace       cluster.Replacement
@@ -118,7 +119,7 @@ func (i Intent) defaults() release.Defaults {
 // request returns what the model must know about the intent.
 func (i Intent) request(inv inventory.Inventory) cluster.Request {
 	out := cluster.Request{Replace: i.Replace, Clean: i.Remove.Allow, Revokes: i.Leaked, Purge: i.Remove.Purge, Teardown: i.Command == command.Down,
-		AdoptionStep: i.Adoption, KnownIsolated: i.Isolated, Defaults: i.defaults()}
+		AdoptionStep: i.Adoption, KnownIsolated: i.Isolated, Defaults: i.defaults(), RevokedKeys: i.LeakedKeys}
 	if i.Command.Defers() {
 		out.Deferral = &cluster.Deferral{Except: i.Temporary, Rekeys: i.Command.ReplacesKeys()}
 	}
