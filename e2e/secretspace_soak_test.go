@@ -25,8 +25,8 @@ spec:
 `)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	client := c.Client(t)
-	for range 164 {
-		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{GenerateName: "large-"}, Data: map[string][]byte{"a": make([]byte, 1<<20)}}
+	for range 225 {
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{GenerateName: "large-"}, Data: map[string][]byte{"a": make([]byte, 750_000)}}
 		if _, err := client.CoreV1().Secrets("default").Create(t.Context(), secret, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}

@@ -173,6 +173,11 @@ func (etcdServer) Alarm(ctx context.Context, _ *pb.AlarmRequest) (*pb.AlarmRespo
 	return acknowledge[pb.AlarmResponse](ctx)
 }
 
+// Compact does nothing, because the world keeps no history.
+func (etcdServer) Compact(ctx context.Context, _ *pb.CompactionRequest) (*pb.CompactionResponse, error) {
+	return acknowledge[pb.CompactionResponse](ctx)
+}
+
 func (etcdServer) LeaseGrant(ctx context.Context, _ *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	return acknowledge[pb.LeaseGrantResponse](ctx)
 }

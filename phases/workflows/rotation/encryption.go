@@ -43,7 +43,7 @@ func (o *Rotator) rewriteSecrets(ctx context.Context) error {
 				reported = done
 				to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "secrets", Text: fmt.Sprintf("%d of %d Secrets", done, total)})
 			}
-			return space.admit(ctx)
+			return space.admit(ctx, total-done)
 		})
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "secrets", Text: fmt.Sprintf("Secrets re-encrypted with the new key: %d", n)})
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "secrets", Took: time.Since(began), Err: err})
