@@ -3,9 +3,10 @@
 package simulation
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"clusterctl/e2e/suite/resume"
 )
 
 // TestLivenessUnderEachToleratedFault plays every command under every fault of one host.
@@ -27,9 +28,10 @@ func TestLivenessUnderEachToleratedFault(t *testing.T) {
 	}
 }
 
-// TestHistoriesOfFreshSeeds plays other seeds in each run. Add the history of a failure to TestHistoriesThatOnceFailed.
+// TestHistoriesOfFreshSeeds plays 30 histories for each of the pool's seeds, which change with the commit and are recorded
+// with the result. Add the history of a failure to TestHistoriesThatOnceFailed.
 func TestHistoriesOfFreshSeeds(t *testing.T) {
-	const count = 60
-	first := 100_000 + rand.Uint64N(1e9)
-	playSeeds(t, first, first+count-1)
+	const perSeed = 30
+	first, last := resume.Seeds(t)
+	playSeeds(t, first*perSeed, (last+1)*perSeed-1)
 }
