@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/finding"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
@@ -55,7 +56,7 @@ func strandedPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	nodes := NodesAfter(in)
+	nodes := in.nodesAfter()
 	var stranded []disruption.Workload
 	for _, d := range Displaced(in.Planned, in.Observed) {
 		for _, p := range d.Pods {
@@ -81,11 +82,15 @@ func strandedPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 	return []finding.Finding{f}, nil
 }
 
-// NodesAfter returns the nodes of the spec as the run leaves them.
-func NodesAfter(in Input) []*corev1.Node {
+func (in Input) nodesAfter() []*corev1.Node {
+	return NodesAfter(in.Observed.Nodes.Items, in.Cluster.Inventory, in.Planned)
+}
+
+// NodesAfter returns the nodes of an inventory as a plan leaves them.
+func NodesAfter(before []corev1.Node, inv inventory.Inventory, planned []engine.Planned) []*corev1.Node {
 	nodes, platform := map[string]*corev1.Node{}, map[string]string{}
-	for _, n := range in.Observed.Nodes.Items {
-		if _, stays := in.Cluster.Inventory.Get(n.Name); !stays {
+	for _, n := range before {
+		if _, stays := inv.Get(n.Name); !stays {
 			continue
 		}
 		if kube.CordonedByUs(&n) {
@@ -94,7 +99,7 @@ func NodesAfter(in Input) []*corev1.Node {
 		nodes[n.Name] = &n
 		platform = map[string]string{corev1.LabelOSStable: n.Labels[corev1.LabelOSStable], corev1.LabelArchStable: n.Labels[corev1.LabelArchStable]}
 	}
-	for s := range engine.Each(in.Planned) {
+	for s := range engine.Each(planned) {
 		want, ok := s.Want.(resource.Node)
 		if !ok {
 			continue

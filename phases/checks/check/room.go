@@ -25,7 +25,7 @@ func schedulable(in Input) []*corev1.Node {
 		return nil
 	}
 	c := in.Cluster
-	nodes := slices.DeleteFunc(NodesAfter(in), func(n *corev1.Node) bool {
+	nodes := slices.DeleteFunc(in.nodesAfter(), func(n *corev1.Node) bool {
 		down := len(n.Status.Conditions) > 0 && kube.NodeReady(n) != nil
 		return down || c.OnStandby(n.Name) || n.Spec.Unschedulable && !kube.CordonedByUs(n)
 	})
@@ -94,5 +94,5 @@ func Opening(in Input) []*corev1.Node {
 			changed[want.Host] = true
 		}
 	}
-	return slices.DeleteFunc(NodesAfter(in), func(n *corev1.Node) bool { return !changed[n.Name] })
+	return slices.DeleteFunc(in.nodesAfter(), func(n *corev1.Node) bool { return !changed[n.Name] })
 }

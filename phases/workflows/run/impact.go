@@ -137,7 +137,7 @@ func (r *Run) findWithdrawals(ctx context.Context) []withdrawal.Withdrawal {
 		in.API, in.Get = e.Kube, e.Kube.Get
 	}
 	if r.Observed.Nodes != nil {
-		in.Nodes, in.NodesAfter = r.Observed.Nodes.Items, check.NodesAfter(r.checkInput())
+		in.Nodes, in.NodesAfter = r.Observed.Nodes.Items, check.NodesAfter(r.Observed.Nodes.Items, c.Inventory, r.Planned)
 		for _, h := range c.Inventory.Nodes() {
 			if c.OnStandby(h.Name) { // The autoscaler starts it for a pod that it accepts.
 				in.NodesAfter = append(in.NodesAfter, kube.NodeAfter(&corev1.Node{}, kubernetes.Node(c.Node(h)).(resource.Node)))
