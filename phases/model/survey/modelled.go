@@ -3,6 +3,7 @@ package survey
 import (
 	"context"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -134,7 +135,7 @@ func (m *Modelled) snapshot() cluster.Snapshot {
 // report describes a typical machine that has these resources.
 func (m *Modelled) report(h inventory.Host, installed []resource.Resource) observe.Report {
 	node, network := m.base.Node(h), m.base.Spec.Spec.Network
-	out := observe.Report{Host: h.Name, CgroupV2: true, SysResource: true, Running: map[string]string{},
+	out := observe.Report{Host: h.Name, CgroupV2: true, SysResource: true, Running: map[string]string{}, Emulating: map[string]string{},
 		Services: network.ServiceCIDR, Pods: network.PodCIDR, Domain: network.ClusterDomain}
 	if h.Role != inventory.Etcd {
 		out.Pinning = kubernetes.Pinning(kubernetes.KubeletArgs(node))
@@ -146,13 +147,31 @@ func (m *Modelled) report(h inventory.Host, installed []resource.Resource) obser
 			out.Originals = append(out.Originals, original)
 		} else if record, isRecord := r.(resource.Record); isRecord {
 			out.Recorded = record.Paths
-		} else if program, runs := strings.CutSuffix(key.Name, ".service"); runs && key.Kind == resource.KindUnit && node.Binaries[program].Version != "" {
-			out.Running[program] = node.Binaries[program].Version
+		} else if unit, process, ours := processOf(r); ours {
+			if out.Running[unit] = process.Version; process.Emulates != "" {
+				out.Emulating[unit] = process.Emulates
+			}
 		} else if registry := containerd.RegistryOfFile(key.Name); registry != "" && key.Kind == resource.KindFile && !slices.Contains(out.Registries, registry) {
 			out.Registries = append(out.Registries, registry)
 		}
 	}
 	return out
+}
+
+// processOf returns the name of a service and the process that it runs, if r is the unit file of a bundled binary.
+func processOf(r resource.Resource) (unit string, _ observe.Process, ours bool) {
+	file, _ := r.(resource.File)
+	name, isService := strings.CutSuffix(file.Path, ".service")
+	if !isService {
+		return "", observe.Process{}, false
+	}
+	for line := range resource.UnitLines(string(file.Content)) {
+		if words := line.Words(); line.Name == "ExecStart" && len(words) > 0 {
+			process, ours := observe.ParseProcess(words)
+			return path.Base(name), process, ours
+		}
+	}
+	return "", observe.Process{}, false
 }
 
 // originalOf returns the entry that a host keeps for a host setting. It assumes that the setting has replaced nothing.
