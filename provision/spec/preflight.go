@@ -81,6 +81,7 @@ func PreflightChecks() []PreflightCheck {
 		{"default-accounts", "no pod relies on an automounted token of the default ServiceAccount"},
 		{"external-ips", "no Service uses externalIPs (the cluster rejects new external IPs)"},
 		{"go-toolchain", "the bundle has the security fixes of a current Go toolchain"},
+		{"tunnel-filter", "only nodes can send to the tunnel port of the pod network"},
 		{"host-settings", "the hosts accept the files, sysctls, modules, units and containerd drop-ins of the spec"},
 		{"image-names", "no pod depends on the upstream name of a bundled image when the nodes stop providing it"},
 		{"local-volumes", "hosts that will be removed or recreated hold no data of a volume; cannot be ignored for a volume whose machine is deleted"},

@@ -255,7 +255,7 @@ func TestSystem(t *testing.T) {
 		}),
 			w1Warning("os", "not tested on Rocky Linux 9.4", "try a non-production host first")},
 		{"other processor", onW1(func(r *observe.Report) { r.Arch = "aarch64" }),
-			w1Error("architecture", "arm64", "amd64", "build a bundle for this architecture: clusterctl bundle build --kubernetes v1.37.4 --arch arm64")},
+			w1Error("architecture", "arm64", "amd64", "build a bundle for this architecture: clusterctl bundle build --kubernetes v1.38.0 --arch arm64")},
 		{"a processor that nothing is built for", onW1(func(r *observe.Report) { r.Arch = "riscv64" }),
 			w1Error("architecture", "riscv64", "use hosts with architecture amd64 or arm64")},
 		{"same processor by its other name", func(in *Input) {
@@ -357,7 +357,7 @@ func TestModulesAndPrograms(t *testing.T) {
 			w1Error("vxlan", "this host is a container, so load the module on the machine that runs the container: modprobe vxlan")},
 		{"vxlan without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; lacks("vxlan")(in) }, nil},
 		{"no nft", onW1(func(r *observe.Report) { r.NFT = "" }),
-			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or rebuild the bundle on Debian or Ubuntu to include nft: clusterctl bundle build --kubernetes v1.37.4")},
+			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or rebuild the bundle on Debian or Ubuntu to include nft: clusterctl bundle build --kubernetes v1.38.0")},
 		{"old nft", onW1(func(r *observe.Report) { r.NFT = "1.0.0" }), w1Error("nftables", "1.0.0", "1.0.1")},
 		{"oldest nft", onW1(func(r *observe.Report) { r.NFT = "1.0.1" }), nil},
 		{"no nf_tables", lacks("nf_tables"), w1Error("nftables", "nf_tables")},
