@@ -27,6 +27,8 @@ type classifier struct {
 	routine   bool
 	authored  map[resource.Key]bool // the objects that the spec's author has chosen
 	restarted map[resource.Key]bool // the files of units that restart
+	// backupsBegin has the hosts whose backup timer is not running yet, so that they have no backups to reduce.
+	backupsBegin map[string]bool
 }
 
 // contentEffects returns the effects that a plan's files and objects may have. impact has the versions and the hosts.
@@ -52,13 +54,16 @@ func (r *Run) contentEffects(impact *session.Impact) (out []session.Effect) {
 }
 
 func newClassifier(addons []addon.Addon, planned []engine.Planned) classifier {
-	k := classifier{authored: map[resource.Key]bool{}, restarted: map[resource.Key]bool{}}
+	k := classifier{authored: map[resource.Key]bool{}, restarted: map[resource.Key]bool{}, backupsBegin: map[string]bool{}}
 	for _, a := range addons {
 		for _, o := range a.Objects {
 			k.authored[o.Key()] = a.Own || a.Title == addon.AccessTitle
 		}
 	}
 	for s := range engine.Each(planned) {
+		if s.Verb == plan.Start && etcd.DecidesBackups(s.Key.Name) {
+			k.backupsBegin[s.Key.Host] = true
+		}
 		if unit, ok := s.Want.(resource.Unit); ok && s.Interrupts() {
 			for _, file := range unit.Reads {
 				k.restarted[resource.File{Host: unit.Host, Path: file.Path}.Key()] = true
@@ -69,7 +74,7 @@ func newClassifier(addons []addon.Addon, planned []engine.Planned) classifier {
 }
 
 func (k classifier) kindOf(s plan.Step) session.ImpactKind {
-	reducesBackups := etcd.DecidesBackups(s.Key.Name) && s.Verb != plan.Create && s.Verb != plan.Start
+	reducesBackups := etcd.DecidesBackups(s.Key.Name) && s.Verb != plan.Create && !k.backupsBegin[s.Key.Host]
 	switch _, removes := s.Want.(resource.Ending); {
 	case s.Verb == plan.Check: // The impact is incomplete.
 		return harmless
