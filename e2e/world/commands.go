@@ -144,13 +144,13 @@ func (c *command) listBackups() {
 	}
 }
 
-// drill reports a successful restore test, which does not look at keys. It gets a directory, or a script and the snapshot.
+// drill reports a successful restore test, which does not look at keys. It gets a directory, a file, or a script and the snapshot.
 func (c *command) drill() {
 	name := "snapshot"
 	if c.in != nil {
 		must(io.Copy(io.Discard, c.in))
 	}
-	for _, file := range c.below(c.args[0]) {
+	for _, file := range append(c.below(c.args[0]), c.args[0]) {
 		if path.Ext(file) == ".db" {
 			name = max(strings.TrimPrefix(name, "snapshot"), file)
 		}

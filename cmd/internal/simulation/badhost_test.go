@@ -85,13 +85,33 @@ func TestRevocationLocksOutARemovedControlPlane(t *testing.T) {
 	})
 }
 
-func TestRevocationNamesTheRemovedControlPlaneThatBlocksIt(t *testing.T) {
+func TestRevocationLocksOutARemovedControlPlaneThatIsRunning(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		removeWhileOff(s)
 		s.Inflict(history.PowerOn, "cp-1")
 		s.Pass(time.Minute)
-		s.exits(1, "certs revoke SPEC --leaked kubeconfig --yes", "is serving this cluster, but its host is not in the spec")
+		s.exits(0, "certs revoke SPEC --leaked kubeconfig --yes", "also replaces the etcd CA", "is serving this cluster, but its host is not in the spec",
+			"may have lost access to the API: kube-system/coredns-")
+		_, disconnect, err := history.Client(t.Context(), s.Console("cp-1"))
+		if disconnect(); err == nil {
+			t.Error("the API server on cp-1 serves a certificate of the revoked CA")
+		}
 		s.exits(0, "up SPEC --allow-remove cp-1 --yes")
+	})
+}
+
+func TestRevocationFailsWhileAnUnknownAPIServerAcceptsTheCredential(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		removeWhileOff(s)
+		id, _, err := s.state().Identity()
+		must(t, err)
+		id.Uncleaned = nil // The first releases did not record removed hosts.
+		must(t, s.state().SaveIdentity(id))
+		s.Inflict(history.PowerOn, "cp-1")
+		s.Pass(time.Minute)
+		s.exits(1, "certs revoke SPEC --leaked kubeconfig --yes", "still accepts the leaked credential", "shut down that machine")
+		s.Inflict(history.PowerOff, "cp-1")
+		s.Pass(time.Minute)
 		s.exits(0, "certs revoke SPEC --leaked kubeconfig --yes")
 	})
 }

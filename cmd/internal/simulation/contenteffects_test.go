@@ -17,7 +17,7 @@ func TestUnclassifiedChangesAreNotHarmless(t *testing.T) {
 			{"addons: {", "host: {files: [{path: /root/.ssh/authorized_keys2, content: key}]}, addons: {", "custom"},
 			{"addons: {", `host: {units: [{name: new, content: "[Service]\nExecStart=/bin/true"}]}, addons: {`, "custom"},
 			{"addons: {", "registries: [{name: a.example, servers: [{url: 'https://b.example'}]}], addons: {", "custom"},
-			{"addons: {", "etcd: {backupEvery: never}, addons: {", "deletions"},
+			{"addons: {", "etcd: {backupEvery: never}, addons: {", "deletions,custom"},
 			{"kubernetes: {", "kubernetes: {podSecurity: privileged, ", "restarts,downtime,access"},
 		} {
 			s.edit(c.from, c.to)

@@ -33,7 +33,7 @@ func (s *site) requirePreviewCovers(name string, actual view.Plan) {
 func TestPreviewCoversChangesOfHostsAndVersions(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach("cp-1 w-1 w-2")
-		for _, next := range []struct{ layout, version string }{{"cp-1 w-1 w-2", versions[1]}, {"cp-1 cp-2 cp-3 w-1 w-2", versions[1]}, {"cp-1 cp-2 w-1", versions[1]}} {
+		for _, next := range []struct{ layout, version string }{{"cp-1 w-1 w-2", versions[1]}, {"cp-1 cp-2 cp-3 w-1 w-2", versions[1]}, {"cp-1 cp-2 cp-3 w-1", versions[1]}} {
 			s.keepAsBase()
 			s.version = next.version
 			s.layOut(next.layout)

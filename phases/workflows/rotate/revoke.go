@@ -53,7 +53,7 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	if err := w.foreseeRevocation(ctx, stored, materials); err != nil {
 		return nil, err
 	}
-	err = w.revoke(ctx, materials)
+	err = w.revokeDespiteStrangers(ctx, materials)
 	for _, text := range w.lostAccess {
 		s.Warnf("pods", "%s", text)
 	}
@@ -98,7 +98,6 @@ func (w *Workflow) awaitIsolatedWorkers(ctx context.Context) (isolated []string)
 // lockingOutRemovedServers adds the etcd CA if a control plane was removed without a cleanup. Its API server would accept
 // the leaked credential.
 func lockingOutRemovedServers(s session.Session, materials []pki.Material) ([]pki.Material, error) {
-	const etcdCA = pki.Material(pki.EtcdCA)
 	id, _, err := s.State.Identity()
 	removed := inventory.Inventory{Hosts: inventory.Inventory{Hosts: id.Uncleaned}.ControlPlanes()}.Names()
 	danger := "these removed control-plane hosts were not cleaned up, and would accept the leaked credential: " + strings.Join(removed, ", ")
@@ -181,7 +180,24 @@ func (w *Workflow) foreseeRevocation(ctx context.Context, stored *pki.Secrets, m
 	return nil
 }
 
-const clusterCA = pki.Material(pki.ClusterCA)
+const (
+	clusterCA = pki.Material(pki.ClusterCA)
+	etcdCA    = pki.Material(pki.EtcdCA)
+)
+
+// revokeDespiteStrangers is revoke for a cluster that the API server of a removed host may serve. Only a new etcd CA locks
+// that server out. Without one, it still accepts the credential, so the revocation fails.
+func (w *Workflow) revokeDespiteStrangers(ctx context.Context, materials []pki.Material) error {
+	stranger := w.refuseStrangers(ctx)
+	if !errors.As(stranger, new(*remedy.RefusedError)) {
+		return w.revoke(ctx, materials)
+	}
+	w.Warnf("certificates", "the controller manager of a removed host can keep the new CA from the pods, which then lose access to the API; %v", stranger)
+	if err := w.revoke(ctx, materials); err != nil || slices.Contains(materials, etcdCA) && w.Spec.Spec.Etcd.External == nil {
+		return err
+	}
+	return errors.New("an API server outside the spec still accepts the leaked credential")
+}
 
 // revoke drops the leaked keys. A rotation that was begun earlier would drop only the key before the leaked one, so it is
 // finished first. The rewrite of Secrets comes last, because a webhook or a lack of space can stop it.
@@ -242,7 +258,7 @@ func (w *Workflow) replaceSigners(ctx context.Context, materials []pki.Material)
 
 // explainFailure adds to an error whether the leaked credential still works, and how to continue.
 func (w *Workflow) explainFailure(ctx context.Context, err error) error {
-	if stranger := w.refuseStrangers(ctx); errors.As(stranger, new(*remedy.RefusedError)) { // Its controller manager can keep publishing the leaked CA.
+	if stranger := w.refuseStrangers(ctx); errors.As(stranger, new(*remedy.RefusedError)) { // It still accepts the leaked credential.
 		err = errors.Join(err, errors.New(stranger.Error())) // A refusal's exit code would claim that nothing has changed.
 	}
 	if id, _, _ := w.State.Identity(); slices.Contains(id.Leaked, w.intent.Leaked) {
