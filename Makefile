@@ -327,7 +327,7 @@ PREFIX     ?= /usr/local
 PLATFORMS  ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 MAINTAINER ?= clusterctl maintainers
 NATIVE     := $(shell go env GOHOSTOS GOHOSTARCH 2>/dev/null | paste -sd- -)
-NFPM       := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+NFPM       := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 STAGE      := bin/stage
 
 # stage-OS-ARCH assembles one platform's files in the layout of a prefix.
