@@ -209,7 +209,7 @@ func (m *Site) Content(t *testing.T) map[string][]string {
 find /etc /home /root /usr/local /var/lib/cni -xdev -type f ! -path '/etc/*passwd-' ! -path '/etc/*group-' ! -path '/etc/*shadow-' -exec sha256sum {} + | sed 's/^/sum /'
 systemctl list-units --type=service --state=running,failed --plain --no-legend | cut -d' ' -f1 | grep -v '^user@' | sed 's/^/unit /'
 ip -br link | cut -d' ' -f1 | sed 's/^/link /'
-nft list ruleset | sed 's/^/rule /'
+nft --stateless list ruleset | sed 's/^/rule /'
 sed 's/^[^ ]* \([^ ]*\).*/mount \1/' /proc/mounts | grep -v ' /run/user/'
 sysctl net.ipv4.ip_forward net.ipv4.conf.all.rp_filter`
 	out := map[string][]string{}
