@@ -72,7 +72,7 @@ func serve(ctx context.Context, config scaling.Config, machines power.Switch, ku
 	cloud, now := provider{hosts}, clock.RealClock{}
 	recorder := events.NewRecorder(mgr.GetEventRecorderFor("karpenter")) //nolint:staticcheck // Karpenter takes this kind of recorder.
 	for _, c := range controllers.NewControllers(ctx, mgr, now, hosts.cached, recorder, cloud, cloud, state.NewCluster(now, hosts.cached, cloud),
-		nodeoverlay.NewInstanceTypeStore(), prediction.NewStore(), controllers.WithoutVPAPrediction()) {
+		nodeoverlay.NewInstanceTypeStore(), prediction.NewStore(hosts.cached)) {
 		if err := c.Register(ctx, mgr); err != nil {
 			return err
 		}

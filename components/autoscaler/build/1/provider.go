@@ -28,11 +28,11 @@ func (provider) Name() string                                 { return "clusterc
 func (provider) GetSupportedNodeClasses() []status.Object     { return []status.Object{&HostClass{}} }
 func (provider) RepairPolicies() []cloudprovider.RepairPolicy { return nil }
 
-func (provider) IsDrifted(context.Context, *karpv1.NodeClaim) (cloudprovider.DriftReason, error) {
-	return "", nil
+func (provider) GetDriftStatus(context.Context, *karpv1.NodeClaim) (cloudprovider.DriftStatus, error) {
+	return cloudprovider.NotDrifted, nil
 }
 
-func (provider) Reboot(context.Context, *karpv1.NodeClaim, string) error {
+func (provider) Reboot(context.Context, *karpv1.NodeClaim, string, karpv1.DisruptionReason) error {
 	return cloudprovider.NewNodeRebootNotImplementedError()
 }
 

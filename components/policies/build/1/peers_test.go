@@ -157,8 +157,7 @@ func (w world) arrives(t *testing.T, from, to string, source, destination netip.
 	if err := errors.Join(errs[:]...); err != nil {
 		t.Fatal(err)
 	}
-	defer listener.Close()
-	defer sender.Close()
+	defer func() { _, _ = listener.Close(), sender.Close() }()
 	if _, err := sender.Write([]byte("?")); err != nil {
 		t.Fatal(err)
 	}
