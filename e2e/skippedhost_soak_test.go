@@ -47,7 +47,7 @@ func TestSkippedHostExchangesPodTrafficWithANewNode(t *testing.T) {
 		c.Shell(t, skipped.Name, "systemctl stop clusterctl-policies")
 		defer c.Shell(t, skipped.Name, "systemctl start clusterctl-policies")
 		awaitTunnelFilter(t, c, skipped.Name, skipped.Address, true)
-		c.CLI(t, "doctor", c.Spec).Says(t, "the tunnel filter of skipped blocks only pods")
+		c.CLI(t, "doctor", c.Spec, "--all").Says(t, "the tunnel filter of skipped blocks only pods")
 	})
 	t.Run("ListSurvivesARebootWithoutTheAPI", func(t *testing.T) {
 		c.Shell(t, "plane", "systemctl stop kube-apiserver")
