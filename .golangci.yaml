@@ -19,7 +19,7 @@ linters:
     rules:
       # These packages read the files that a spec or a flag names. The others read only clusterctl's own files.
       - linters: [forbidigo]
-        path-except: ^(cmd/internal/(cli|pipeline)|components/addon|phases/workflows|provision/(spec|static))/
+        path-except: ^(cmd/internal/(cli|pipeline)|components/addon|phases/(pipeline|workflows|model/kubeadm)|provision/(spec|static))/
       - linters: [forbidigo]
         path: _test\.go$
       # age deprecates all keys that are not post-quantum. Existing states and backups are encrypted for such keys.

@@ -222,7 +222,7 @@ quick: toolchain ## Test the planner, engine, spec and PKI; needs only Go
 
 # The race detector needs cgo and compiles every dependency again, so no package here may import the Pulumi SDKs.
 # TestRaceDetectorOnPackages in soak adds the packages that take a minute or more.
-RACE_PACKAGES := $(addprefix ./phases/,engine engine/disruption engine/drain engine/gate engine/health clients/etcdapi model/survey storage/lock workflows/reboot) ./provision/fanout ./provision/host
+RACE_PACKAGES := $(addprefix ./phases/,engine engine/disruption engine/gate clients/drain clients/health clients/etcdapi model/survey storage/lock workflows/reboot) ./provision/fanout ./provision/host
 
 .PHONY: race
 race: test-deps toolchain ## Test the concurrent packages with the race detector

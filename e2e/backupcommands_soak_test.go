@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"clusterctl/e2e/harness"
-	"clusterctl/phases/storage/extract"
-	"clusterctl/phases/workflows/rehearsal"
+	"clusterctl/phases/backup/extract"
+	"clusterctl/phases/backup/rehearsal"
 )
 
 // largeValue makes an object so large that an extraction reads it twice.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestRaceDetectorOnPackages(t *testing.T) {
-	if out, err := exec.CommandContext(t.Context(), "make", "-C", "..", "race", "SLOW_PACKAGES=./phases/workflows/... ./provision/host/sshhost").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "make", "-C", "..", "race", "SLOW_PACKAGES=./phases/pipeline/... ./phases/workflows/... ./phases/engine/rekey ./phases/engine/teardown ./provision/host/sshhost").CombinedOutput(); err != nil {
 		t.Fatalf("make race: %v\n%s", err, out)
 	}
 }

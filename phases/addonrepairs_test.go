@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestAddonRepairsPrecedeTheNodes(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"clusterctl/components/addon"
 	"clusterctl/components/network"
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 )
 

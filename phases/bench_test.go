@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"clusterctl/components/flannel"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 )
 

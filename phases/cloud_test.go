@@ -10,13 +10,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/spec"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestCNIMigrationRemovesFlannelsCredentials(t *testing.T) {

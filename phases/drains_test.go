@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestAnUpgradeDrainsAControlPlaneThatRunsWorkloads(t *testing.T) {

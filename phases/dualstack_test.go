@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestDualStackIsOnlyForNewClusters(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/model/upgrade"
 	"clusterctl/provision/remedy"

@@ -16,11 +16,11 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/model/phasetest"
 )
 
 // TestNoMemberIsLostWithTheOperatorsLink breaks the operator's link to the only voter at each change by which a second control

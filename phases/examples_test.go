@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"clusterctl/e2e/golden"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/phasetest"
 )
 
 // TestEveryExampleHasItsPlan holds what a first up of every example does: by phase, batch and host.

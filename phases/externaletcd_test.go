@@ -13,16 +13,16 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/e2e/golden"
+	"clusterctl/e2e/hosttest"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 )
 

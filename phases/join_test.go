@@ -15,16 +15,16 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/apply"
 	"clusterctl/phases/engine/gate"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // joining is a cluster of one control plane whose spec has three, with fake hosts that reach each

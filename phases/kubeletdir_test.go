@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestKubeletDirCannotChange(t *testing.T) {

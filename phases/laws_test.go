@@ -11,10 +11,10 @@ import (
 
 	"clusterctl/components/network"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/pki"
 	"clusterctl/provision/spec"

@@ -3,9 +3,9 @@ package phases
 import (
 	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/inventory"
 )

@@ -9,12 +9,12 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/linux"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 )

@@ -5,8 +5,8 @@ import (
 
 	"clusterctl/components/linux"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestOnlyRootOpensTheLocalVolumesOfANode(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 
 	"clusterctl/components/optional"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/spec"
 )
 

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"clusterctl/components/flannel"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestCNIConfigPrecedesTheKubeletOnlyBesideAnotherNetwork(t *testing.T) {

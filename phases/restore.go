@@ -5,9 +5,9 @@ import (
 
 	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/inventory"
 )

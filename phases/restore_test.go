@@ -11,17 +11,17 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/model/pending"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 )
 

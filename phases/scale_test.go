@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/phases/report/finding"
 )
 
 // apart is a spec whose etcd is on hosts of its own, by number: etcd-1 is at 192.0.2.101.

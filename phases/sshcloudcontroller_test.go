@@ -8,8 +8,8 @@ import (
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
 	"clusterctl/components/kubernetes"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestSSHCloudControllerPrecedesClusterDNS(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/pki"
 )

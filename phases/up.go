@@ -12,9 +12,9 @@ import (
 	"clusterctl/components/linux"
 	"clusterctl/components/renewal"
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/inventory"
 )

@@ -11,11 +11,11 @@ import (
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/renewal"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/drain"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 )
 

@@ -15,7 +15,7 @@ import (
 	"clusterctl/cmd/internal/cli"
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/addon/source"
-	"clusterctl/phases/storage/isolation"
+	"clusterctl/phases/backup/isolation"
 )
 
 func main() {

@@ -32,7 +32,7 @@ func TestMessagesAreNotParsed(t *testing.T) {
 		}
 	}
 	const example = `package example
-import ("strings"; "clusterctl/phases/model/finding"; "clusterctl/provision/remedy")
+import ("strings"; "clusterctl/phases/report/finding"; "clusterctl/provision/remedy")
 func f(f finding.Finding) {
 	_ = strings.HasSuffix(f.Message, "failed")
 	_, _, _ = strings.Cut(string(f.Remedy), ": ")

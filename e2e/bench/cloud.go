@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"time"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/e2e/standin"
 	"clusterctl/provision/cloud"
 	"clusterctl/provision/cloud/aws"
 	"clusterctl/provision/event"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/spec"
 )

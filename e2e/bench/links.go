@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/kill"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"
 )

@@ -18,7 +18,7 @@ import (
 	"clusterctl/e2e/image"
 	"clusterctl/e2e/kubeadm"
 	"clusterctl/e2e/postgres"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/tenant"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"

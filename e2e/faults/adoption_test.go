@@ -6,10 +6,10 @@ import (
 
 	"clusterctl/components/adoption"
 	"clusterctl/components/release"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/sandbox"
 	"clusterctl/phases"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/storage/state"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/sandbox"
-	"clusterctl/phases/model/phasetest"
 )
 
 // scenario is a command that a fault interrupts, and the command that follows it.

@@ -7,10 +7,10 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/etcd"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/sandbox"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 )
 
 const (

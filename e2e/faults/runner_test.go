@@ -9,11 +9,11 @@ import (
 
 	"clusterctl/components/linux"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/sandbox"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/sandbox"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/phasetest"
 )
 
 const installSection = "[Install]\nWantedBy=multi-user.target\n"

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/tools/txtar"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/local"

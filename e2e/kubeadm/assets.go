@@ -5,8 +5,8 @@ import (
 	"embed"
 	"text/template"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 //go:embed assets

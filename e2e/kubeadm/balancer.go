@@ -3,8 +3,8 @@ package kubeadm
 import (
 	"context"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 )
 

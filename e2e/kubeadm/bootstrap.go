@@ -7,9 +7,9 @@ import (
 	"os"
 	"slices"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 )
 

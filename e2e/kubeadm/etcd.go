@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 )
 

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/provision/event"
 )
 

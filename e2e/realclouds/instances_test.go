@@ -17,13 +17,13 @@ import (
 	"time"
 
 	"clusterctl/e2e/load"
+	"clusterctl/e2e/localtest"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/local"
-	"clusterctl/provision/local/localtest"
 	"clusterctl/provision/spec"
 )
 

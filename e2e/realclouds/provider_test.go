@@ -18,12 +18,12 @@ import (
 	"time"
 
 	"clusterctl/e2e/apicheck"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/cloud"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/event"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // bareScript hides this machine's configuration. On Debian, awk is a link into /etc.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/hosttest"
 )
 
 const codeKilled = 128 + int(syscall.SIGKILL)

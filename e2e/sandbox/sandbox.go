@@ -22,9 +22,9 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/e2e/testenv"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 )
 

@@ -9,8 +9,8 @@ import (
 	"io/fs"
 	"strings"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // unescape reverses the escapes for printf's %b, which are \0 and three octal digits.

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/e2e/world"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 )
 

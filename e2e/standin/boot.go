@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/cloud/layout"
-	"clusterctl/provision/host/hosttest"
 )
 
 // CloudConfig is what cloud-init reads of a machine's user data.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/session"
 )
 
 func NoError(t *testing.T, err error) {

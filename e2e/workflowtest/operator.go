@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/event"
 )
 

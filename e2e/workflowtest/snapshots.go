@@ -12,8 +12,8 @@ import (
 	"golang.org/x/crypto/nacl/secretbox"
 
 	"clusterctl/e2e/sim"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/pki"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/disruption"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/inventory"
 )

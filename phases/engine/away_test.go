@@ -8,8 +8,8 @@ import (
 
 	"k8s.io/client-go/kubernetes/fake"
 
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/kube"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/inventory"

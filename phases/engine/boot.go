@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"

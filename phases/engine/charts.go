@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/helm"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/engine/helm"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"
 )

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/inventory"

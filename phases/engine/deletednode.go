@@ -10,8 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/event"
 )
 

@@ -14,9 +14,9 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/drain"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"

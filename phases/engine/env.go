@@ -7,9 +7,9 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/engine/fetch"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/storage/lock"
 	"clusterctl/phases/storage/state"

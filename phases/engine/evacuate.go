@@ -11,10 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/drain"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"

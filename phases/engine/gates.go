@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/health"
 	"clusterctl/pki"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/provision/event"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/host"

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/drain"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"

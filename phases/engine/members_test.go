@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine/apply"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/inventory"

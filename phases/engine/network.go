@@ -13,8 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/event"

@@ -17,8 +17,8 @@ import (
 	applymeta "k8s.io/client-go/applyconfigurations/meta/v1"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/helm"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/helm"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/storage/state"
 )

@@ -10,9 +10,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"
 )

@@ -16,12 +16,12 @@ import (
 	ktest "k8s.io/client-go/testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 )
 
 // taintedPool is an API with the Ready nodes w1 to w3. It logs evictions and changes of nodes.

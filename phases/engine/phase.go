@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/pki"

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"

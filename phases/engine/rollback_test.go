@@ -20,11 +20,11 @@ import (
 	ktest "k8s.io/client-go/testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"

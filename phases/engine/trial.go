@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/host"
 )
 

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"clusterctl/e2e/workflowtest"
+	"clusterctl/phases/engine/rekey"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/adoption"
 	"clusterctl/phases/workflows/reboot"
 	"clusterctl/phases/workflows/replace"
 	"clusterctl/phases/workflows/rotate"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/phases/workflows/up"
 	"clusterctl/pki"
 )
@@ -53,7 +53,7 @@ func TestLockHoldsForEveryDisruptiveCommand(t *testing.T) {
 			return replace.Host(ctx, o, replace.Request{Host: workflowtest.Worker, Force: true})
 		},
 		"certs rotate": func(ctx context.Context, o session.Session) (*run.Result, error) {
-			return rotate.Rotate(ctx, o, rotation.Request{Materials: []pki.Material{pki.Leaves}})
+			return rotate.Rotate(ctx, o, rekey.Request{Materials: []pki.Material{pki.Leaves}})
 		},
 		"adopt --finalize": func(ctx context.Context, o session.Session) (*run.Result, error) {
 			if err := o.State.SaveAdoption(&state.Adoption{Stage: state.Finalizing}); err != nil {

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"clusterctl/e2e/workflowtest"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/lock"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/migration"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/provision/host"
 )
 

@@ -13,13 +13,13 @@ import (
 
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/e2e/workflowtest"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/storage/backup"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/storage/state/bucket"
 	"clusterctl/phases/workflows/down"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/phases/workflows/up"
 	"clusterctl/provision/spec"
 )

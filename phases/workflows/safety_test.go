@@ -11,19 +11,19 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/e2e/workflowtest"
 	"clusterctl/e2e/world"
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/storage/backup"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/engine/rekey"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/backups"
 	"clusterctl/phases/workflows/defrag"
-	"clusterctl/phases/workflows/diagnosis"
 	"clusterctl/phases/workflows/down"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/phases/workflows/replace"
 	"clusterctl/phases/workflows/restore"
 	"clusterctl/phases/workflows/rotate"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/workflows/troubleshoot"
 	"clusterctl/phases/workflows/up"
 	"clusterctl/pki"
 	"clusterctl/provision/spec"
@@ -38,7 +38,7 @@ func TestNewerClusterCanBeInspectedButNotChanged(t *testing.T) {
 			t.Errorf("%s: error %v", command, err)
 		}
 	}
-	if seen, err := diagnosis.Status(t.Context(), o); err != nil || len(seen.Hosts) != 2 {
+	if seen, err := troubleshoot.Status(t.Context(), o); err != nil || len(seen.Hosts) != 2 {
 		t.Errorf("status: %d hosts, error %v", len(seen.Hosts), err)
 	}
 }
@@ -80,13 +80,13 @@ func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
 	if _, err := up.Apply(t.Context(), o, run.Intent{}); workflowtest.ExitCode(err) != 3 {
 		t.Errorf("up: %v", err)
 	}
-	if kept, err := backups.Take(t.Context(), o, nil); err != nil || len(kept) != 1 || !p.Warned("the spec has errors, but they do not block this command", "PodSecurityPolicy") {
+	if kept, err := etcdsnapshot.Take(t.Context(), o, nil); err != nil || len(kept) != 1 || !p.Warned("the spec has errors, but they do not block this command", "PodSecurityPolicy") {
 		t.Errorf("backup: %v, error %v", kept, err)
 	}
-	if _, err := diagnosis.Status(t.Context(), o); err != nil {
+	if _, err := troubleshoot.Status(t.Context(), o); err != nil {
 		t.Errorf("status: %v", err)
 	}
-	if report, err := diagnosis.Doctor(t.Context(), o); err != nil || !slices.ContainsFunc(report.Findings, func(f finding.Finding) bool { return f.Code == "spec" }) {
+	if report, err := troubleshoot.Doctor(t.Context(), o); err != nil || !slices.ContainsFunc(report.Findings, func(f finding.Finding) bool { return f.Code == "spec" }) {
 		t.Errorf("doctor: %v, error %v", report.Findings, err)
 	}
 	if err := down.Down(t.Context(), o, down.Options{}); err != nil {
@@ -99,7 +99,7 @@ func TestOlderStateDoesNotOverruleNewerKeys(t *testing.T) {
 	elsewhere, _ := workflowtest.Open(t, o.Spec.Path)
 	elsewhere.State = state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
 	workflowtest.NoError(t, os.CopyFS(elsewhere.State.Path(), os.DirFS(o.State.Path())))
-	_, err := rotate.Rotate(t.Context(), elsewhere, rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}})
+	_, err := rotate.Rotate(t.Context(), elsewhere, rekey.Request{Materials: []pki.Material{pki.EncryptionKeys}})
 	workflowtest.NoError(t, err)
 	hosts.Forget()
 	_, err = up.Apply(t.Context(), o, run.Intent{})
@@ -116,11 +116,11 @@ func TestExternalEtcdIsNeverChanged(t *testing.T) {
 	o.Spec.Spec.Etcd.External = &spec.ExternalEtcd{Endpoints: []string{"https://etcd.example.com:2379"}, CAFile: "ca.pem", CertFile: "c.pem", KeyFile: "k.pem", Prefix: "/dev"}
 	for name, do := range map[string]func() error{
 		"restore": func() error {
-			_, err := restore.Restore(t.Context(), o, restore.Options{Source: backups.Source{From: backup.Latest}})
+			_, err := restore.Restore(t.Context(), o, restore.Options{Source: etcdsnapshot.Source{From: backup.Latest}})
 			return err
 		},
 		"prove": func() error {
-			_, err := backups.Verify(t.Context(), o, backups.Source{From: backup.Latest})
+			_, err := etcdsnapshot.Verify(t.Context(), o, etcdsnapshot.Source{From: backup.Latest})
 			return err
 		},
 		"defrag": func() error { _, err := defrag.Run(t.Context(), o); return err },
@@ -129,7 +129,7 @@ func TestExternalEtcdIsNeverChanged(t *testing.T) {
 			t.Errorf("%s: error %v", name, err)
 		}
 	}
-	if _, err := diagnosis.Etcd(t.Context(), o); err == nil || !strings.HasSuffix(err.Error(), "; ask the etcd administrator to check the member and its connectivity from the control plane") {
+	if _, err := troubleshoot.Etcd(t.Context(), o); err == nil || !strings.HasSuffix(err.Error(), "; ask the etcd administrator to check the member and its connectivity from the control plane") {
 		t.Errorf("status: error %v", err)
 	}
 }
@@ -141,7 +141,7 @@ func TestFullEtcdIsReportedWithItsRepair(t *testing.T) {
 	if _, err := up.Apply(t.Context(), o, run.Intent{}); err == nil || !strings.Contains(err.Error(), "waiting for \"etcd accepts writes\"\nreason: ") || !strings.HasSuffix(err.Error(), "; "+free) {
 		t.Errorf("up: %v", err)
 	}
-	found, err := diagnosis.Doctor(t.Context(), o)
+	found, err := troubleshoot.Doctor(t.Context(), o)
 	if err != nil || !slices.ContainsFunc(found.Findings, func(f finding.Finding) bool {
 		return f.Host == workflowtest.CP && strings.Contains(f.Message, "alarm:NOSPACE") && string(f.Remedy) == free
 	}) {
@@ -161,10 +161,10 @@ func TestHalfRestoredEtcdExplainsAFailedBackup(t *testing.T) {
 	if err := o.State.SaveIdentity(id); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := backups.Take(t.Context(), o, nil); err == nil || !strings.Contains(err.Error(), "clusterctl etcd restore "+o.Spec.Path+" --from x.db") {
+	if _, err := etcdsnapshot.Take(t.Context(), o, nil); err == nil || !strings.Contains(err.Error(), "clusterctl etcd restore "+o.Spec.Path+" --from x.db") {
 		t.Errorf("error %v", err)
 	}
-	found, err := diagnosis.Doctor(t.Context(), o)
+	found, err := troubleshoot.Doctor(t.Context(), o)
 	if err != nil || found.Verdict() == nil || slices.ContainsFunc(found.Findings, func(f finding.Finding) bool { return strings.Contains(string(f.Remedy), "clusterctl up") }) {
 		t.Errorf("findings %v, error %v", found.Findings, err)
 	}

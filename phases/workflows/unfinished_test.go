@@ -13,25 +13,25 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/e2e/workflowtest"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/engine/rekey"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/pending"
-	"clusterctl/phases/storage/backup"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/adoption"
-	"clusterctl/phases/workflows/backups"
 	"clusterctl/phases/workflows/defrag"
-	"clusterctl/phases/workflows/diagnosis"
 	"clusterctl/phases/workflows/down"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/phases/workflows/reboot"
 	"clusterctl/phases/workflows/recovery"
 	"clusterctl/phases/workflows/replace"
 	"clusterctl/phases/workflows/restore"
 	"clusterctl/phases/workflows/rotate"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/workflows/troubleshoot"
 	"clusterctl/phases/workflows/up"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -84,13 +84,13 @@ func invoke(t *testing.T, o session.Session, c command.Command) (err error) {
 	case command.Up:
 		_, err = up.Apply(ctx, o, run.Intent{})
 	case command.RotateCertificates:
-		_, err = rotate.Rotate(ctx, o, rotation.Request{Materials: []pki.Material{pki.Leaves}})
+		_, err = rotate.Rotate(ctx, o, rekey.Request{Materials: []pki.Material{pki.Leaves}})
 	case command.RotateKeys:
-		_, err = rotate.Rotate(ctx, o, rotation.Request{Materials: etcdCA})
+		_, err = rotate.Rotate(ctx, o, rekey.Request{Materials: etcdCA})
 	case command.Revoke:
 		_, err = rotate.Revoke(ctx, o, "etcd", etcdCA)
 	case command.RecoverCerts:
-		_, err = rotate.Rotate(ctx, o, rotation.Request{})
+		_, err = rotate.Rotate(ctx, o, rekey.Request{})
 	case command.RecoverState:
 		o.RecordStop(ctx, workflowtest.ErrNo) // Only a recovery that has stopped runs on a current state.
 		_, err = recovery.Recover(ctx, o)
@@ -102,18 +102,18 @@ func invoke(t *testing.T, o session.Session, c command.Command) (err error) {
 		o.Provider = outdatedWorker{o.Provider}
 		_, err = replace.Outdated(ctx, o, replace.Roll{NoSurge: true})
 	case command.Backup:
-		_, err = backups.Take(ctx, o, nil)
+		_, err = etcdsnapshot.Take(ctx, o, nil)
 	case command.Defragment:
 		_, err = defrag.Run(ctx, o)
 	case command.Import:
 		file := filepath.Join(t.TempDir(), "objects.yaml")
 		workflowtest.NoError(t, os.WriteFile(file, []byte("{apiVersion: v1, kind: Namespace, metadata: {name: shop}}"), 0o600))
-		_, err = backups.Import(ctx, o, file)
+		_, err = etcdsnapshot.Import(ctx, o, file)
 	case command.Restore:
 		id, _, _ := o.State.Identity()
 		file := filepath.Join(t.TempDir(), "etcd.db")
 		workflowtest.WriteSnapshot(t, file, &backup.Record{ClusterUID: id.ClusterUID})
-		_, err = restore.Restore(ctx, o, restore.Options{Source: backups.Source{From: file}})
+		_, err = restore.Restore(ctx, o, restore.Options{Source: etcdsnapshot.Source{From: file}})
 	case command.Adopt:
 		if id, _, _ := o.State.Identity(); id.Adoption == nil {
 			err = o.State.SaveAdoption(&state.Adoption{Stage: state.Finalizing})
@@ -184,7 +184,7 @@ func TestUpAbandonsAReboot(t *testing.T) {
 func TestCertificateRotationLeavesSpecChangesUnapplied(t *testing.T) {
 	o, p, _ := workflowtest.Living(t)
 	o.Spec.Spec.Kubernetes.APIServerArgs, p.Answer = map[string]string{"event-ttl": "2h"}, func(string) error { return workflowtest.ErrNo }
-	_, err := rotate.Rotate(t.Context(), o, rotation.Request{Materials: []pki.Material{pki.Leaves}})
+	_, err := rotate.Rotate(t.Context(), o, rekey.Request{Materials: []pki.Material{pki.Leaves}})
 	var steps string
 	for _, phase := range p.Plans[0].Phases {
 		for _, h := range phase.Hosts {
@@ -206,7 +206,7 @@ func TestRevocationIsReportedUntilItHasFinished(t *testing.T) {
 	_, err := rotate.Revoke(ctx, o, "kubeconfig", []pki.Material{pki.Material(pki.ClusterCA)})
 	workflowtest.RequireAdvice(t, o, fmt.Sprint(err), want)
 	o, _ = workflowtest.Open(t, o.Spec.Path)
-	seen, statusErr := diagnosis.Status(t.Context(), o)
+	seen, statusErr := troubleshoot.Status(t.Context(), o)
 	v, err := up.Preview(t.Context(), o, run.Intent{})
 	if err := errors.Join(statusErr, err); err != nil {
 		t.Fatal(err)

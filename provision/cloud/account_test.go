@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"clusterctl/e2e/apicheck"
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 	"clusterctl/provision/cloud/engine"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"

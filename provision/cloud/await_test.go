@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/event"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 

@@ -18,11 +18,11 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/e2e/standin"
 	"clusterctl/provision"
 	"clusterctl/provision/cloud/engine"
 	"clusterctl/provision/event"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

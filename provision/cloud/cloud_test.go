@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision"
 	"clusterctl/provision/cloud/account"
 	"clusterctl/provision/cloud/aws"
@@ -17,7 +18,6 @@ import (
 	"clusterctl/provision/cloud/gcp"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/event"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/cloud/aws"
 	"clusterctl/provision/cloud/engine"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/event"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/plugin"

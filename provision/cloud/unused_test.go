@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/cloud/engine"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 )
 

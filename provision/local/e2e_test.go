@@ -20,10 +20,10 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/e2e/localtest"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/local/localtest"
 	"clusterctl/provision/spec"
 
 	"github.com/google/go-cmp/cmp"

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/pipeline/run"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/workflows/adoption"
-	"clusterctl/phases/workflows/run"
-	workflow "clusterctl/phases/workflows/session"
 	"clusterctl/provision/remedy"
 )
 

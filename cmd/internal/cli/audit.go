@@ -15,7 +15,7 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/release"
 	"clusterctl/phases/diagnostics/audit"
-	"clusterctl/phases/workflows/diagnosis"
+	"clusterctl/phases/workflows/troubleshoot"
 )
 
 type auditOptions struct {
@@ -76,7 +76,7 @@ func (a *auditOptions) run(ctx context.Context, specs []string) error {
 	}
 	if len(specs) > 0 {
 		return a.each(ctx, specs, view.AuditTable(), func(ctx context.Context, s *session) error {
-			report, err := diagnosis.Audit(ctx, s.Session, r, store)
+			report, err := troubleshoot.Audit(ctx, s.Session, r, store)
 			return show(s.results(), view.Audit{Cluster: s.Spec.Metadata.Name, Kubernetes: s.Spec.Spec.Kubernetes.Version, Report: report}, err)
 		})
 	}

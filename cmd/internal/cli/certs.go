@@ -12,10 +12,10 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/diagnostics/certs"
-	"clusterctl/phases/workflows/diagnosis"
+	"clusterctl/phases/engine/rekey"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/workflows/rotate"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/workflows/troubleshoot"
 	"clusterctl/pki"
 )
 
@@ -54,7 +54,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			"  clusterctl certs rotate cluster.yaml --service-account-key --drop-previous    # invalidates old tokens",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r := rotation.Request{DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
+			r := rekey.Request{DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
 			if slices.Contains(of, "all") {
 				of = slices.Sorted(maps.Keys(authorities))
 			}
@@ -152,7 +152,7 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 				return usagef("invalid --leaked %q: valid values are %s", leaked, known)
 			}
 			return o.inEmergency(args[0], func(s *session) error {
-				return s.rotate(rotation.Request{Materials: materials}, func() (*run.Result, error) { return rotate.Revoke(cmd.Context(), s.Session, leaked, materials) })
+				return s.rotate(rekey.Request{Materials: materials}, func() (*run.Result, error) { return rotate.Revoke(cmd.Context(), s.Session, leaked, materials) })
 			})
 		},
 	}
@@ -175,7 +175,7 @@ func newCertsRecoverCommand(o *clusterOptions) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.inEmergency(args[0], func(s *session) error {
-				return s.rotate(rotation.Request{}, func() (*run.Result, error) { return rotate.Rotate(cmd.Context(), s.Session, rotation.Request{}) })
+				return s.rotate(rekey.Request{}, func() (*run.Result, error) { return rotate.Rotate(cmd.Context(), s.Session, rekey.Request{}) })
 			})
 		},
 	}
@@ -199,7 +199,7 @@ func newCertsCheckCommand(o *clusterOptions) *cobra.Command {
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.each(cmd.Context(), args, view.FindingsTable(), func(ctx context.Context, s *session) error {
-				report, err := diagnosis.Certificates(ctx, s.Session, time.Duration(warn))
+				report, err := troubleshoot.Certificates(ctx, s.Session, time.Duration(warn))
 				if err != nil {
 					return err
 				}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	workflow "clusterctl/phases/workflows/session"
+	workflow "clusterctl/phases/pipeline/session"
 )
 
 // choose returns the index of the answer whose number the operator types. Any other input declines.

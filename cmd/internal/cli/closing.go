@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/phases/engine/rekey"
 	"clusterctl/phases/model/pending"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )
@@ -22,7 +22,7 @@ func (s *session) toldAs(summary string, r *run.Result, err error) error {
 }
 
 // rotate runs a rotation and reports what it changed in the state.
-func (s *session) rotate(r rotation.Request, rotate func() (*run.Result, error)) error {
+func (s *session) rotate(r rekey.Request, rotate func() (*run.Result, error)) error {
 	before, _, err := s.State.Secrets()
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (s *session) rotate(r rotation.Request, rotate func() (*run.Result, error))
 }
 
 // pausedRotation returns the command that continues the first unfinished rotation of a request, or nil.
-func pausedRotation(spec string, r rotation.Request, keys *pki.Secrets) remedy.Command {
+func pausedRotation(spec string, r rekey.Request, keys *pki.Secrets) remedy.Command {
 	for _, m := range r.Materials {
 		if !slices.Contains(keys.Unfinished(), m) {
 			continue
@@ -61,14 +61,14 @@ func pausedRotation(spec string, r rotation.Request, keys *pki.Secrets) remedy.C
 	return nil
 }
 
-func rotationSummary(cluster string, r rotation.Request, before, after *pki.Secrets) string {
+func rotationSummary(cluster string, r rekey.Request, before, after *pki.Secrets) string {
 	var finished, unfinished []string
 	for _, m := range r.Materials {
 		switch {
 		case m == pki.Leaves:
 		case after.Stage(m) != pki.Idle:
 			unfinished = append(unfinished, m.Title())
-		case r.DropFormer && rotation.UsedByOthers(m) && before.Stage(m) == pki.Idle: // There was nothing to drop.
+		case r.DropFormer && rekey.UsedByOthers(m) && before.Stage(m) == pki.Idle: // There was nothing to drop.
 		default:
 			finished = append(finished, m.Title())
 		}

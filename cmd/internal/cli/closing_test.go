@@ -11,9 +11,9 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/network"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
-	workflow "clusterctl/phases/workflows/session"
+	"clusterctl/phases/engine/rekey"
+	"clusterctl/phases/pipeline/run"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/pki"
 	"clusterctl/provision/spec"
 )
@@ -27,20 +27,20 @@ func TestRotationEndsWithWhatItChanged(t *testing.T) {
 	table := network.Certificates(loaded, inv)
 	etcdCA, clusterCA := pki.Material(pki.EtcdCA), pki.Material(pki.ClusterCA)
 	for _, tt := range []struct {
-		request rotation.Request
+		request rekey.Request
 		change  func(*pki.Secrets) error
 		want    string
 	}{
-		{rotation.Request{Materials: []pki.Material{pki.Leaves}}, func(s *pki.Secrets) error {
+		{rekey.Request{Materials: []pki.Material{pki.Leaves}}, func(s *pki.Secrets) error {
 			s.Renew(func(l pki.Leaf) bool { return l.Name == pki.APIServer })
 			_, err := s.Ensure(table, time.Now(), rand.Reader)
 			return err
 		}, fmt.Sprintf("Reissued 1 of the %d certificates of cluster dev.\n", len(table))},
-		{rotation.Request{Materials: []pki.Material{etcdCA}, Back: true}, func(*pki.Secrets) error { return nil }, "Rolled back the rotation of the etcd CA of cluster dev.\n"},
-		{rotation.Request{Materials: []pki.Material{etcdCA, clusterCA, pki.EncryptionKeys}}, func(s *pki.Secrets) error {
+		{rekey.Request{Materials: []pki.Material{etcdCA}, Back: true}, func(*pki.Secrets) error { return nil }, "Rolled back the rotation of the etcd CA of cluster dev.\n"},
+		{rekey.Request{Materials: []pki.Material{etcdCA, clusterCA, pki.EncryptionKeys}}, func(s *pki.Secrets) error {
 			return s.Introduce(clusterCA, pki.Algorithm(loaded.Spec.PKI.Algorithm), time.Now(), rand.Reader)
 		}, "Rotated the etcd CA and encryption key of cluster dev. The rotation of the cluster CA of cluster dev is paused until you take the step described above.\n"},
-		{rotation.Request{Materials: []pki.Material{etcdCA}}, func(*pki.Secrets) error { return errors.New("no leader") }, `"clusterctl certs rotate" did not finish on cluster dev.` + "\n"},
+		{rekey.Request{Materials: []pki.Material{etcdCA}}, func(*pki.Secrets) error { return errors.New("no leader") }, `"clusterctl certs rotate" did not finish on cluster dev.` + "\n"},
 	} {
 		var out bytes.Buffer
 		s := &session{clusterOptions: &clusterOptions{streams: Streams{Out: &out}, format: view.Text}, Session: workflow.Session{Spec: loaded, State: c.state(), Invocation: "certs rotate"}}

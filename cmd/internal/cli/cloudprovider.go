@@ -1,6 +1,6 @@
 package cli
 
-import "clusterctl/phases/workflows/run"
+import "clusterctl/phases/pipeline/run"
 
 // etcdStarted tells the cloud provider whether its machines may hold data. An unreadable state counts as started, and
 // so does any installation with an external etcd, which leaves no data on the hosts.

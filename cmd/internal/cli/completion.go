@@ -11,8 +11,8 @@ import (
 
 	"clusterctl/components/network"
 	"clusterctl/phases"
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/storage/backup"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"

@@ -18,7 +18,7 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/diagnostics/conformance"
-	"clusterctl/phases/workflows/kubeconfig"
+	"clusterctl/phases/pipeline/kubeconfig"
 	"clusterctl/provision/event"
 	"clusterctl/provision/file"
 )

@@ -11,8 +11,8 @@ import (
 	"clusterctl/phases/diagnostics/cis"
 	"clusterctl/phases/diagnostics/triage"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/workflows/diagnosis"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/workflows/troubleshoot"
 )
 
 func newDoctorCommand(o *clusterOptions) *cobra.Command {
@@ -56,7 +56,7 @@ func newDoctorCommand(o *clusterOptions) *cobra.Command {
 
 // benchmark says how the cluster stands to what auditors ask.
 func (s *session) benchmark(ctx context.Context) error {
-	items, err := diagnosis.CIS(ctx, s.Session)
+	items, err := troubleshoot.CIS(ctx, s.Session)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (s *session) benchmark(ctx context.Context) error {
 
 func (s *session) doctor(ctx context.Context, all bool) error {
 	s.allowRecordedBundle()
-	found, err := diagnosis.Doctor(ctx, s.Session)
+	found, err := troubleshoot.Doctor(ctx, s.Session)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (s *session) doctor(ctx context.Context, all bool) error {
 
 // triage says how far the way to one workload is open.
 func (s *session) triage(ctx context.Context, target triage.Target) error {
-	found, err := diagnosis.Triage(ctx, s.Session, target)
+	found, err := troubleshoot.Triage(ctx, s.Session, target)
 	if err != nil {
 		return err
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/backups"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/workflows/defrag"
-	"clusterctl/phases/workflows/diagnosis"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/phases/workflows/restore"
+	"clusterctl/phases/workflows/troubleshoot"
 )
 
 func newEtcdCommand(o *clusterOptions) *cobra.Command {
@@ -34,7 +34,7 @@ func newEtcdStatusCommand(o *clusterOptions) *cobra.Command {
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.each(cmd.Context(), args, view.FindingsTable(), func(ctx context.Context, s *session) error {
-				seen, err := diagnosis.Etcd(ctx, s.Session)
+				seen, err := troubleshoot.Etcd(ctx, s.Session)
 				if err != nil {
 					return err
 				}
@@ -77,7 +77,7 @@ func newEtcdBackupCommand(o *clusterOptions) *cobra.Command {
 				older = (*time.Duration)(&keep)
 			}
 			return o.each(cmd.Context(), args, view.ClusterTable{}, func(ctx context.Context, s *session) error {
-				kept, err := backups.Take(ctx, s.Session, older)
+				kept, err := etcdsnapshot.Take(ctx, s.Session, older)
 				if err != nil {
 					return err
 				}
@@ -151,7 +151,7 @@ func newPruneCommand(o *clusterOptions) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
-				if err := backups.Prune(s.Session, time.Duration(keep)); err != nil {
+				if err := etcdsnapshot.Prune(s.Session, time.Duration(keep)); err != nil {
 					return err
 				}
 				return s.showAllBackups()
@@ -174,7 +174,7 @@ func listBackups(o *clusterOptions, use string) *cobra.Command {
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.each(cmd.Context(), args, view.BackupsTable(), func(ctx context.Context, s *session) error {
-				return s.showAllBackups(backups.OnHosts(ctx, s.Session)...)
+				return s.showAllBackups(etcdsnapshot.OnHosts(ctx, s.Session)...)
 			})
 		},
 	}
@@ -257,8 +257,8 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 	return cmd
 }
 
-func (s *session) prove(ctx context.Context, source backups.Source) error {
-	p, err := backups.Verify(ctx, s.Session, source)
+func (s *session) prove(ctx context.Context, source etcdsnapshot.Source) error {
+	p, err := etcdsnapshot.Verify(ctx, s.Session, source)
 	if err != nil {
 		return err
 	}

@@ -11,14 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/storage/extract"
-	"clusterctl/phases/storage/replica"
-	"clusterctl/phases/workflows/backups"
+	"clusterctl/phases/backup/extract"
+	"clusterctl/phases/backup/replica"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/provision/file"
 )
 
 func newEtcdExtractCommand(o *clusterOptions) *cobra.Command {
-	var source backups.Source
+	var source etcdsnapshot.Source
 	var selection extract.Selection
 	var to string
 	cmd := &cobra.Command{
@@ -73,7 +73,7 @@ func checkNewFile(path string) error {
 	return nil
 }
 
-func (s *session) extract(ctx context.Context, source backups.Source, selection extract.Selection, to string) error {
+func (s *session) extract(ctx context.Context, source etcdsnapshot.Source, selection extract.Selection, to string) error {
 	return s.withBackup(ctx, source, func(r *replica.Replica) error {
 		manifests, err := file.New(to, 0o600)
 		if err != nil {
@@ -103,7 +103,7 @@ func newEtcdImportCommand(o *clusterOptions) *cobra.Command {
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
-				count, err := backups.Import(cmd.Context(), s.Session, args[1])
+				count, err := etcdsnapshot.Import(cmd.Context(), s.Session, args[1])
 				if err != nil {
 					return err
 				}

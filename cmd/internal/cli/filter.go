@@ -4,9 +4,9 @@ import (
 	"log/slog"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/diagnostics/redact"
-	"clusterctl/phases/model/finding"
-	workflow "clusterctl/phases/workflows/session"
+	workflow "clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
+	"clusterctl/phases/report/redact"
 )
 
 // filteredFindings returns findings as they are printed. Their messages may quote other programs.

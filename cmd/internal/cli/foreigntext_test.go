@@ -15,9 +15,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/e2e/world"
 	"clusterctl/phases/storage/state"
-	"clusterctl/provision/host/hosttest"
 )
 
 // obeyed matches a line that an operator would copy, or that a CI runner would execute.

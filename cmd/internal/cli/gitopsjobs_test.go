@@ -17,7 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/e2e/phasetest"
 )
 
 // playRun runs a script in place of a command's work. If the script uses $JOB, which is the process of the job, playRun then

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/diagnostics/redact"
+	"clusterctl/phases/report/redact"
 )
 
 // printed returns the exit code and both streams of a command line, on one line.

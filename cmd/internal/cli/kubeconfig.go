@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/spf13/cobra"
 
-	"clusterctl/phases/workflows/kubeconfig"
+	"clusterctl/phases/pipeline/kubeconfig"
 	"clusterctl/pki"
 )
 

@@ -14,15 +14,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/workflows/backups"
-	"clusterctl/phases/workflows/kubeconfig"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/kubeconfig"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )
 
 func newKubectlCommand(o *clusterOptions) *cobra.Command {
-	var source backups.Source
+	var source etcdsnapshot.Source
 	cmd := &cobra.Command{
 		Use:   "kubectl SPEC [-- ARGUMENTS...]",
 		Short: "Run the bundled kubectl as cluster administrator",

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/crypto/ssh/knownhosts"
 
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/inventory"
 )
 

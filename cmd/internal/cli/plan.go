@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/workflows/up"
 )
 

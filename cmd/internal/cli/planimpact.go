@@ -7,8 +7,8 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/checks/withdrawal"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	workflow "clusterctl/phases/workflows/session"
 	"clusterctl/provision/inventory"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/provision/spec"
 )
 

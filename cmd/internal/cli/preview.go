@@ -13,9 +13,9 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
-	"clusterctl/phases/diagnostics/redact"
-	"clusterctl/phases/workflows/run"
-	workflow "clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	workflow "clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/redact"
 	"clusterctl/provision/spec"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/e2e/phasetest"
 )
 
 // newPreview has the revisions main/ and clusters/ of some files, and neither a state, a bundle nor a host.

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"reflect"
 
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/provision"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/inventory"

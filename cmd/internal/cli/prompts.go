@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/term"
 
-	workflow "clusterctl/phases/workflows/session"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/provision/remedy"
 )
 

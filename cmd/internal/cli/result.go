@@ -14,10 +14,10 @@ import (
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/pending"
+	workflow "clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
-	workflow "clusterctl/phases/workflows/session"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )

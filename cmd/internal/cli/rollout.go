@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"clusterctl/phases/engine"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	workflow "clusterctl/phases/workflows/session"
 	"clusterctl/provision/remedy"
 )
 

@@ -17,10 +17,10 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/release"
+	"clusterctl/phases/backup/rehearsal"
 	"clusterctl/phases/diagnostics/audit"
-	"clusterctl/phases/diagnostics/redact"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/workflows/rehearsal"
+	"clusterctl/phases/report/redact"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"

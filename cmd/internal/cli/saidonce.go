@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // shortenedError has the exit code of the error that it wraps, and a shorter text.

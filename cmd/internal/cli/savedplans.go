@@ -13,8 +13,8 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/resource"
-	"clusterctl/phases/workflows/run"
-	workflow "clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/provision/file"
 	"clusterctl/provision/spec"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/diagnostics/redact"
+	"clusterctl/phases/report/redact"
 	"clusterctl/provision/cloud"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

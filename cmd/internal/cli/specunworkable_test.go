@@ -11,7 +11,7 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/e2e/phasetest"
 )
 
 func TestSpecThatCannotWorkIsInvalid(t *testing.T) {

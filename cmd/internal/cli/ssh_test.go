@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/e2e/testenv"
-	workflow "clusterctl/phases/workflows/session"
-	"clusterctl/provision/host/hosttest"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 

@@ -13,11 +13,11 @@ import (
 	"filippo.io/age"
 	"golang.org/x/crypto/ssh"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/e2e/sim"
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/storage/state"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshkey"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/static"

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/storage/backup"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/storage/state/bucket"
 	"clusterctl/provision/event"

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/diagnostics/status"
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/diagnosis"
-	workflow "clusterctl/phases/workflows/session"
+	workflow "clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
+	"clusterctl/phases/workflows/troubleshoot"
 )
 
 func newStatusCommand(o *clusterOptions) *cobra.Command {
@@ -44,7 +44,7 @@ func (s *session) status(ctx context.Context, watch bool, wait time.Duration) er
 			return err
 		}
 	}
-	seen, err := diagnosis.AwaitHealthy(ctx, s.Session, wait)
+	seen, err := troubleshoot.AwaitHealthy(ctx, s.Session, wait)
 	if err != nil {
 		return err
 	}

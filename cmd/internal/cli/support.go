@@ -15,7 +15,7 @@ import (
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/release"
 	"clusterctl/phases/diagnostics/supportbundle"
-	"clusterctl/phases/workflows/diagnosis"
+	"clusterctl/phases/workflows/troubleshoot"
 	"clusterctl/provision/file"
 )
 
@@ -41,7 +41,7 @@ func newSupportBundleCommand(o *clusterOptions) *cobra.Command {
 				return usagef("--since must be at least 1s")
 			}
 			return o.on(args[0], func(s *session) error {
-				return s.supportBundle(cmd.Context(), path, diagnosis.SupportRequest{Hosts: hosts, Since: time.Duration(since)})
+				return s.supportBundle(cmd.Context(), path, troubleshoot.SupportRequest{Hosts: hosts, Since: time.Duration(since)})
 			})
 		},
 	}
@@ -52,13 +52,13 @@ func newSupportBundleCommand(o *clusterOptions) *cobra.Command {
 	return cmd
 }
 
-func (s *session) supportBundle(ctx context.Context, path string, r diagnosis.SupportRequest) error {
+func (s *session) supportBundle(ctx context.Context, path string, r troubleshoot.SupportRequest) error {
 	name := s.Spec.Metadata.Name + "-support-" + time.Now().UTC().Format("20060102T150405Z")
 	path = cmp.Or(path, name+".tar.gz")
 	if _, err := os.Lstat(path); err == nil {
 		return usagef("%s already exists", path)
 	}
-	filter, err := diagnosis.SupportFilter(s.Session)
+	filter, err := troubleshoot.SupportFilter(s.Session)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (s *session) supportBundle(ctx context.Context, path string, r diagnosis.Su
 	defer func() { _ = f.Cleanup() }() // It does nothing after Commit.
 	archive := supportbundle.NewArchive(f, name, filter)
 	s.notice("", "collecting facts, logs and events")
-	if err := diagnosis.CollectSupport(ctx, s.Session, archive, r); err != nil {
+	if err := troubleshoot.CollectSupport(ctx, s.Session, archive, r); err != nil {
 		return err
 	}
 	s.notice("", "running status and doctor")

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/storage/state"
-	"clusterctl/provision/host/hosttest"
 )
 
 // readSupportBundle returns the files of a support bundle by their path below its root directory.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"clusterctl/cmd/internal/view"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	workflow "clusterctl/phases/workflows/session"
 
 	"github.com/spf13/cobra"
 )

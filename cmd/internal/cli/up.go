@@ -13,8 +13,8 @@ import (
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/workflows/kubeconfig"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/kubeconfig"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/workflows/up"
 )
 

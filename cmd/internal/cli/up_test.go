@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/pipeline/run"
+	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/run"
-	workflow "clusterctl/phases/workflows/session"
 	"clusterctl/provision/spec"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/drain"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/upgrade"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/workflows/up"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"

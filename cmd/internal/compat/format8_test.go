@@ -7,9 +7,9 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/linux"
 	"clusterctl/components/release"
-	"clusterctl/phases/storage/backup"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/run"
 )
 
 // eachFormat8Release skips the releases that have no files of a cluster that their binary created.

@@ -14,11 +14,11 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/engine/apply"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // directoryHost runs the real scripts on the files below root. Its systemd reports every unit as enabled and active.

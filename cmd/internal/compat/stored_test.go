@@ -21,10 +21,10 @@ import (
 	"clusterctl/components/offsite"
 	"clusterctl/components/release"
 	"clusterctl/phases"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/storage/backup"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/spec"
 )

@@ -28,7 +28,7 @@ var mutations = []struct {
 		{"phases/clients/etcdapi/split.go", "return a.status != nil && best", "return false && best"},
 	}},
 	{"RestoreSource", `lose-majority.* repair`, []edit{
-		{"phases/workflows/run/survey.go", "sources.From()", `"latest"`},
+		{"phases/pipeline/run/survey.go", "sources.From()", `"latest"`},
 	}},
 	{"ReturningMajority", `lose-majority.* repair`, []edit{
 		{"phases/model/cluster/uncleaned.go", "seen observe.Evidence) bool {", "seen observe.Evidence) bool { return false"},
@@ -36,7 +36,7 @@ var mutations = []struct {
 	}},
 	{"RotationEndsAPause", `upgrade:.* job:certificates`, []edit{
 		{"phases/workflows/rotate/reissue.go", "if !w.Spec.Autoscales() {", "if w.Spec != nil {\nreturn false, nil\n} else {"},
-		{"phases/workflows/run/checks.go", "if len(others) == 0 {", "if true {"},
+		{"phases/pipeline/run/checks.go", "if len(others) == 0 {", "if true {"},
 	}},
 	{"VolumeOfAnUnreachableHost", `lose-login:w-2.* remove:w-2`, []edit{
 		{"phases/checks/check/volumes.go", "case l.Host.Role == inventory.Etcd:", "case l.Host.Role == inventory.Etcd || l.Away:"},

@@ -18,10 +18,10 @@ var removedGuards = map[string]map[string]edit{
 		"TestAlteredJournalChangesNoPlanAndSuggestsNoCommand": {"phases/storage/state/journal.go", "j.dir.authentic(e).inert()", "e.inert()"},
 		"TestWorkerCannotDeclareTheStateOutdated":             {"phases/model/cluster/keys.go", "c.Known().MayHoldEtcd()", "c.Known().Hosts"},
 		"TestWorkerCannotOutvoteAControlPlaneInARestore":      {"phases/workflows/restore/packedstate.go", "if planes(agree)+planes(differ) > 0 {", "if false {"},
-		"TestStateWithForeignKeysIsRefused":                   {"phases/workflows/run/survey.go", "case foreign == nil,", "case true,"},
-		"TestDivergedStateCannotDeleteAnEncryptionKey":        {"phases/workflows/run/survey.go", "if len(rewritten) == 0 ||", "if true ||"},
+		"TestStateWithForeignKeysIsRefused":                   {"phases/pipeline/run/survey.go", "case foreign == nil,", "case true,"},
+		"TestDivergedStateCannotDeleteAnEncryptionKey":        {"phases/pipeline/run/survey.go", "if len(rewritten) == 0 ||", "if true ||"},
 		"TestBackupWritesNoFileOutsideTheState":               {"phases/storage/state/pack.go", "err = all.checkNames()", "_ = all.checkNames()"},
-		"TestBucketsRevealNoKeyAndNoSnapshot":                 {"phases/storage/backup/store.go", "path, s.State.Sealed)", "path, state.Sealed{Unencrypted: true})"},
+		"TestBucketsRevealNoKeyAndNoSnapshot":                 {"phases/backup/store.go", "path, s.State.Sealed)", "path, state.Sealed{Unencrypted: true})"},
 		"TestWorkerAddsNoWordToASuggestedCommand":             {"phases/diagnostics/status/hosts.go", `"systemctl", "start", unit)`, `append([]string{"systemctl", "start"}, strings.Fields(unit)...)...)`},
 	},
 	"Signers": {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/phases/storage/extract"
-	"clusterctl/phases/workflows/rehearsal"
+	"clusterctl/phases/backup/extract"
+	"clusterctl/phases/backup/rehearsal"
 )
 
 func TestRehearsalOutput(t *testing.T) {

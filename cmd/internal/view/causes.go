@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/phases/diagnostics/advice"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/phases/storage/extract"
+	"clusterctl/phases/backup/extract"
 	"clusterctl/provision/remedy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/phases/workflows/rehearsal"
+	"clusterctl/phases/backup/rehearsal"
 )
 
 // listSection is a titled list that can be written as text or Markdown.

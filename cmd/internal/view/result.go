@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/session"
 )
 
 // Result is the JSON result of every command that changes a cluster. Each command adds its own fields.

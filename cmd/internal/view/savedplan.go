@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
 )
 
 // SavedPlans writes what the plans in a file allow.

@@ -9,7 +9,7 @@ import (
 
 	"clusterctl/phases/diagnostics/status"
 	"clusterctl/phases/model/pending"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision/remedy"
 )
 

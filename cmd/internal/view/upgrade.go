@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"clusterctl/phases/workflows/rehearsal"
+	"clusterctl/phases/backup/rehearsal"
 	"clusterctl/provision/remedy"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )

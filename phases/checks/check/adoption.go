@@ -11,8 +11,8 @@ import (
 
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/pending"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"

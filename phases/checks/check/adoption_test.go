@@ -10,12 +10,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"clusterctl/phases/clients/access"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 )
 

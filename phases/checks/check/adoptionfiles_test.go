@@ -20,15 +20,15 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/checks/check"
-	"clusterctl/phases/model/phasetest"
 )
 
 // TestEveryComponentsArgumentsAreAsked, and the feature gates of those that read them late are

@@ -18,8 +18,8 @@ import (
 	"clusterctl/phases/checks/arguments"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

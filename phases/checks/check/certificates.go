@@ -10,8 +10,8 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/upgrade"
+	"clusterctl/phases/report/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/checks/check"
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/upgrade"
+	"clusterctl/phases/report/finding"
 	"clusterctl/pki"
 )
 

@@ -7,12 +7,15 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/client-go/kubernetes"
+
 	"clusterctl/components/bundle"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/upgrade"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision"
 )
@@ -81,6 +84,9 @@ type Input struct {
 
 	// Workloads receives what the run means for the workloads. It may be nil.
 	Workloads *Workloads
+
+	// Triage examines all workloads. Only Doctor needs it.
+	Triage func(ctx context.Context, api kubernetes.Interface, specPath string, drains drain.Options, parallel int) ([]finding.Finding, error)
 
 	afterRun   bool          // the plan has been applied
 	dnsTimeout time.Duration // for the lookup of an external name

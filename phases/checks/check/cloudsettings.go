@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/components/csi"
 	"clusterctl/components/network"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )

@@ -11,7 +11,7 @@ import (
 	"clusterctl/components/csi"
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"

@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 func TestCloudVolumesKeepTheirDriver(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/spec"
 )

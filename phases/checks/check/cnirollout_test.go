@@ -10,10 +10,10 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestCNIRolloutNamesChangesThatReachAllNodes(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

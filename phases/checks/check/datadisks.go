@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )

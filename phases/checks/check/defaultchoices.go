@@ -15,7 +15,7 @@ import (
 	"clusterctl/components/network"
 	"clusterctl/components/release"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

@@ -10,7 +10,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/components/selinux"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

@@ -11,11 +11,11 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/release"
-	"clusterctl/phases/clients/access"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/spec"
 )
 

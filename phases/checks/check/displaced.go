@@ -13,7 +13,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"

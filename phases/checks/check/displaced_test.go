@@ -12,12 +12,12 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )

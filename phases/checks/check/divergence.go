@@ -10,7 +10,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

@@ -10,10 +10,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/disruption"
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )

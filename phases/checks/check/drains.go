@@ -8,10 +8,10 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/drain"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"
 )

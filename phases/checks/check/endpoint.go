@@ -13,8 +13,8 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"

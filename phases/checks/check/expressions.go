@@ -14,7 +14,7 @@ import (
 
 	"clusterctl/components/kubernetes"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // Expressions refuses what API servers would find wrong with the spec's logins and permissions when they start, above all expressions

@@ -6,11 +6,11 @@ import (
 	"net/url"
 	"sync"
 
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"

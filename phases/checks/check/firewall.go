@@ -8,7 +8,7 @@ import (
 	"clusterctl/components/linux"
 	"clusterctl/components/release"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"
 )

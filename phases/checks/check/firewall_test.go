@@ -6,11 +6,11 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/release"
-	"clusterctl/phases/clients/access"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/phases/report/finding"
 )
 
 func TestFirewallCheckWarnsAboutWideEtcdRules(t *testing.T) {

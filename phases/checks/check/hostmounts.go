@@ -10,9 +10,9 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/host"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"

@@ -6,10 +6,10 @@ import (
 
 	"clusterctl/components/hostconfig"
 	"clusterctl/components/resource"
-	"clusterctl/phases/model/finding"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 )
 
 // newSettings returns the host settings of a worker that has none of them yet.

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/spec"
 )

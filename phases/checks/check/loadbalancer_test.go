@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )

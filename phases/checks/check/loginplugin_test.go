@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/hosttest"
 )
 
 func TestWebhookCheckRunsNoCredentialPlugin(t *testing.T) {

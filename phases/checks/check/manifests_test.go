@@ -7,8 +7,8 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 )
 
 func TestRejectedManifestBlocksOnlyIfNoEarlierStepCanHelp(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"clusterctl/components/release"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/inventory"

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"clusterctl/components/coredns"
-	"clusterctl/phases/diagnostics/dataplane"
+	"clusterctl/phases/clients/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"

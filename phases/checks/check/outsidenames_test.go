@@ -14,9 +14,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/model/phasetest"
 )
 
 // TestPoliciesForClusterDNSSayNothingOfNamesOutside: they may let pods ask, and no host.

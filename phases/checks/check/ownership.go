@@ -12,11 +12,11 @@ import (
 	"clusterctl/components/addon"
 	"clusterctl/components/adoption"
 	"clusterctl/components/resource"
-	"clusterctl/phases/checks/fileuse"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/model/fileuse"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

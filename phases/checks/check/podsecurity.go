@@ -12,8 +12,8 @@ import (
 	"clusterctl/components/kubernetes"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )

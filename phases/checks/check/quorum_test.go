@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )

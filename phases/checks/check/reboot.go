@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 )
 
 // rebootIdentities checks that the hosts of a rolling reboot belong to the cluster.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

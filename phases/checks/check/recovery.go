@@ -6,7 +6,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

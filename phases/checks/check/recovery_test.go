@@ -6,8 +6,8 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )

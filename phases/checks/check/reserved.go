@@ -5,7 +5,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/kubernetes"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // reservations advises an older cluster whose pods may use all CPU and memory of a node.

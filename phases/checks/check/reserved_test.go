@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"clusterctl/components/release"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/spec"
 )

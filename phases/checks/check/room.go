@@ -11,10 +11,10 @@ import (
 
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/disruption"
-	"clusterctl/phases/engine/drain"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"clusterctl/components"
-	"clusterctl/phases/checks/fileuse"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/model/fileuse"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 )

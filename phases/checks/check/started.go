@@ -10,8 +10,8 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/phases/checks/arguments"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 )
 
 // startedArguments has the bundle's binaries parse the spec's arguments for each component that the plan starts.

@@ -3,7 +3,7 @@ package check
 import (
 	"context"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/spec"
 )

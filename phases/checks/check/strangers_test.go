@@ -11,9 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/model/phasetest"
 )
 
 // TestAnAPIServerOfAHostThatLeftIsNamed while it runs: cp-9 was dead when it was removed, and power is back.

@@ -13,9 +13,9 @@ import (
 	ktest "k8s.io/client-go/testing"
 	"k8s.io/utils/ptr"
 
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 )
 
 // stuckObjects are a pod on worker-1 and the budget that never lets it go.

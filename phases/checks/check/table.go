@@ -6,7 +6,7 @@ import (
 
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // Checks returns the cluster checks in the order in which their findings are shown.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"clusterctl/components/release"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // unconfirmedChanges reports the changes that hosts have rolled back by themselves, or are about to.

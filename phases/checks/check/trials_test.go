@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestUnconfirmedChangesAreReported(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/components/network"
 	"clusterctl/components/policies"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // unchecked reports that a check could not read what it needs. The result is unknown, so it does not block.

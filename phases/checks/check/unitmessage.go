@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/components/resource/diff"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 var (

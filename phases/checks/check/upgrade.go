@@ -10,11 +10,11 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	policyv1 "k8s.io/api/policy/v1"
 
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/upgrade"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"

@@ -12,8 +12,8 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 )
 
 // TestOnlyWhatAPlanSendsIsHeldAgainstIt: both programs are gone from the store, and one is on the hosts already.

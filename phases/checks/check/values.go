@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // ambiguousValues warns about inline chart values that YAML 1.1 and YAML 1.2 read differently.

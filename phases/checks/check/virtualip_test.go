@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/phases/clients/access"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )

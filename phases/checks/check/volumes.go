@@ -15,7 +15,7 @@ import (
 
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"

@@ -3,8 +3,7 @@ package check
 import (
 	"context"
 
-	"clusterctl/phases/diagnostics/triage"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/timescale"
 )
 
@@ -12,7 +11,7 @@ import (
 func workloads(ctx context.Context, in Input) []finding.Finding {
 	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
 	defer cancel()
-	found, err := triage.Survey(ctx, in.Kube, in.Cluster.Spec.Path, drainOptions(in), in.Parallel)
+	found, err := in.Triage(ctx, in.Kube, in.Cluster.Spec.Path, drainOptions(in), in.Parallel)
 	if err != nil {
 		return []finding.Finding{{Check: "workloads", Severity: finding.SeverityWarning, Message: "cannot check workloads: " + err.Error()}}
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )

@@ -7,8 +7,8 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/linux"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )

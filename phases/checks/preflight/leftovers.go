@@ -9,8 +9,8 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/network"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )

@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/e2e/localtest"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/local"
-	"clusterctl/provision/local/localtest"
 	"clusterctl/provision/spec"
 )
 

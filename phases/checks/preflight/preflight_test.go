@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"clusterctl/components/linux"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

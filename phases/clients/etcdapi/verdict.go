@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

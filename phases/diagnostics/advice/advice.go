@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/pending"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

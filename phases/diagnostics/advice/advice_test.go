@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/pending"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

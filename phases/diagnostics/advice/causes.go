@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

@@ -13,7 +13,7 @@ import (
 	certutil "k8s.io/client-go/util/cert"
 
 	"clusterctl/components"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )

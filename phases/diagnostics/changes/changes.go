@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

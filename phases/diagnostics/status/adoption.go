@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/model/pending"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/remedy"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"clusterctl/components/release"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/remedy"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 func TestStatusNamesTheFaultyMemberFirst(t *testing.T) {

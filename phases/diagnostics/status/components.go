@@ -6,8 +6,8 @@ import (
 	"clusterctl/components/balancer"
 	"clusterctl/components/release"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 )
 
 // Component is a program of ours that runs on a host.

@@ -6,8 +6,8 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/spec"
 )
 

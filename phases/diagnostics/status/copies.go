@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"

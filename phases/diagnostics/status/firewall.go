@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/components/linux"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"

@@ -11,9 +11,9 @@ import (
 	"clusterctl/components/linux"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
-	"clusterctl/phases/model/finding"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/phases/report/finding"
 )
 
 // vitalsWithFirewall runs the script on the firewall files of a node.

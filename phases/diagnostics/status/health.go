@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases/checks/check"
-	"clusterctl/phases/diagnostics/dataplane"
+	"clusterctl/phases/clients/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"

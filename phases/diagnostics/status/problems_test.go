@@ -15,8 +15,8 @@ import (
 	"clusterctl/components/etcd"
 	"clusterctl/components/network"
 	"clusterctl/components/renewal"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )

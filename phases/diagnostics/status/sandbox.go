@@ -6,7 +6,7 @@ import (
 
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/timescale"
 )

@@ -6,7 +6,7 @@ import (
 
 	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

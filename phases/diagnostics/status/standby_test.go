@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"clusterctl/components/autoscaler/scaling"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/diagnostics/status"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/spec"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/phases/diagnostics/redact"
+	"clusterctl/phases/report/redact"
 )
 
 // Archive is a tar.gz file that redacts everything added to it. It is safe for concurrent use.

@@ -5,7 +5,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // colocated warns about replicated workloads whose pods all run on one node of a cluster with several nodes.

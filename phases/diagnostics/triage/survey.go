@@ -10,8 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/clients/drain"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"

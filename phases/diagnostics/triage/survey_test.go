@@ -16,8 +16,8 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/utils/ptr"
 
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/clients/drain"
+	"clusterctl/phases/report/finding"
 )
 
 // TestWhatIsWrongWithManyWorkloadsIsAFewLines, and none is about those that are not people's.

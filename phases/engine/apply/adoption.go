@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"

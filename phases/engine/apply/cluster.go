@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"

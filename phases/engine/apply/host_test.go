@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // batched counts the round trips of a fake host.

@@ -17,13 +17,13 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // kindSample says what each stage does with one resource of a kind.

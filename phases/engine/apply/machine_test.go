@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/e2e/sandbox"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // machine is a sandbox whose systemd has no units.

@@ -16,9 +16,9 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // cutScript kills the script before the file operation that exhausts the number in $STEPS. It also replaces systemd.

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // scripted is a fake host that runs the real script on this machine, with its state in a directory

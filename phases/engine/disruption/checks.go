@@ -13,9 +13,9 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/ext"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/diagnostics/redact"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/report/redact"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

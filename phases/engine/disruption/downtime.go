@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/drain"
 )
 
 // surge knows which workloads an extra replica keeps available. It is nil if the run does not surge.

@@ -14,8 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/drain"
 	"clusterctl/provision/fanout"
 )
 

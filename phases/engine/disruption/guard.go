@@ -14,8 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"

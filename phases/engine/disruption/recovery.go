@@ -11,9 +11,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"clusterctl/phases/clients/drain"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/event"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 )

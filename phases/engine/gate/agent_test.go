@@ -12,12 +12,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"clusterctl/e2e/hosttest"
+	"clusterctl/e2e/phasetest"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
-	"clusterctl/provision/host/hosttest"
 )
 
 const customCNI = "  network: {cni: none, daemonSet: kube-system/agent}\n"

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"clusterctl/components"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
-	"clusterctl/phases/engine/health"
-	"clusterctl/phases/model/phasetest"
+	"clusterctl/phases/clients/health"
 )
 
 // TestAProgramThatIsUpAndDoesNotWorkIsFoundInItsOwnBatch: what is found later is not rolled back.

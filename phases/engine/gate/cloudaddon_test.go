@@ -10,9 +10,9 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/spec"
 )

@@ -12,8 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/cloudcontroller"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )

@@ -15,8 +15,8 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/csi"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/spec"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/inventory"
 )

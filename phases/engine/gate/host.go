@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"clusterctl/components/flannel"
+	"clusterctl/phases/clients/dataplane"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/diagnostics/dataplane"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"

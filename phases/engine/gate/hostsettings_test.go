@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/provision/event"
 )
 

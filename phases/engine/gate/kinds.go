@@ -11,9 +11,9 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 )
 
 // AddonEntry adds to gates what the add-on with this index needs: the workloads of those that it follows, and its kinds.

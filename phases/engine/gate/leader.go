@@ -7,8 +7,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 )
 

@@ -9,11 +9,11 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/hosttest"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/gate"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
-	"clusterctl/provision/host/hosttest"
 )
 
 func TestControllerLeaseIsFreedOnlyAfterItsHolderHasRestarted(t *testing.T) {

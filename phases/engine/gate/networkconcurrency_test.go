@@ -14,16 +14,16 @@ import (
 
 	"k8s.io/client-go/kubernetes/fake"
 
+	"clusterctl/e2e/hosttest"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 )
 

@@ -2,8 +2,8 @@ package gate
 
 import (
 	"clusterctl/components/optional"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/inventory"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/network"
-	"clusterctl/phases/diagnostics/dataplane"
+	"clusterctl/phases/clients/dataplane"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/host"

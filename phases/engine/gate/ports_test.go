@@ -12,9 +12,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"clusterctl/e2e/hosttest"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/model/phasetest"
-	"clusterctl/provision/host/hosttest"
 )
 
 func TestPortsOfEveryRoleAreTestedInBothDirections(t *testing.T) {

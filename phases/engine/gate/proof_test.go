@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/phases/diagnostics/dataplane"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/dataplane"
+	"clusterctl/phases/clients/health"
 	"clusterctl/provision/event"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/flannel"
-	"clusterctl/phases/diagnostics/dataplane"
+	"clusterctl/phases/clients/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/fanout"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
 )

@@ -6,10 +6,10 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/vip"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/model/access"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 )

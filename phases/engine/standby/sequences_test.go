@@ -20,10 +20,10 @@ import (
 	k8stesting "k8s.io/client-go/testing"
 
 	"clusterctl/components/autoscaler/scaling"
+	"clusterctl/e2e/phasetest"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/spec"

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"clusterctl/components/autoscaler/scaling"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/components/network"
 	"clusterctl/components/resource"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/components/release"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"clusterctl/components/release"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/phasetest"
 )
 
 func TestOnlyControlPlanesCorrectTheFormatRecord(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"clusterctl/phases/clients/etcdapi"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )

@@ -14,10 +14,10 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/linux"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/inventory"
 )
 

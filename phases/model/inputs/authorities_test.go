@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/storage/state"
 	"clusterctl/pki"
 )

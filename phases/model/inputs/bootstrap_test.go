@@ -9,9 +9,9 @@ import (
 
 	"filippo.io/age"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/storage/state/bucket"
 )

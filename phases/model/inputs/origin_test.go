@@ -9,8 +9,8 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/spec"
 )

@@ -20,9 +20,9 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/bundle"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/testenv"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/storage/state"
 	"clusterctl/pki"
 )

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // slowHost prints a section before each of its pauses.

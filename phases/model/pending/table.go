@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 )
 
 // Rule says what a command does during an unfinished operation.

@@ -17,8 +17,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/clients/helm"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/helm"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"

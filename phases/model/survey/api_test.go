@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/pki"
 	"clusterctl/provision/host"

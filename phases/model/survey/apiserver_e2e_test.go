@@ -23,8 +23,8 @@ import (
 
 	"clusterctl/components/bundle"
 	"clusterctl/components/release"
+	"clusterctl/e2e/localtest"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/provision/local/localtest"
 )
 
 // apiServer is etcd and kube-apiserver from the bundle, on loopback and without controllers or nodes.

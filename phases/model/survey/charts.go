@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/engine/helm"
+	"clusterctl/phases/clients/helm"
 	"clusterctl/provision/remedy"
 )
 

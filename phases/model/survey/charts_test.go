@@ -8,8 +8,8 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
-	"clusterctl/phases/clients/access"
-	"clusterctl/phases/engine/helm"
+	"clusterctl/phases/clients/helm"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/spec"
 )

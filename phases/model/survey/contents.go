@@ -9,7 +9,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/components/resource/diff"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/timescale"

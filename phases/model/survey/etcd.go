@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/etcdapi"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/inventory"
 )

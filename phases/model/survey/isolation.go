@@ -9,9 +9,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/clients/dataplane"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/diagnostics/dataplane"
+	"clusterctl/phases/model/access"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"

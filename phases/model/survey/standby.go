@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"clusterctl/components/autoscaler/scaling"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/kube"
+	"clusterctl/phases/model/access"
 	"clusterctl/provision/timescale"
 )
 

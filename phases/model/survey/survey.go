@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/fanout"

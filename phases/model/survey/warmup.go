@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"clusterctl/components"
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/etcdapi"
+	"clusterctl/phases/model/access"
 )
 
 // warmUp connects to the API and lists etcd's members while the hosts are probed, which saves about ten serial round trips.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"clusterctl/components/release"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/etcdapi"
-	"clusterctl/phases/engine/drain"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/phases/engine/drain"
+	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/model/upgrade"
 )
 

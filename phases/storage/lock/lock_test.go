@@ -18,9 +18,9 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 )
 

@@ -14,9 +14,9 @@ import (
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/pending"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/provision/remedy"
 )
 

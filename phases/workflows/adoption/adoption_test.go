@@ -6,10 +6,10 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/e2e/workflowtest"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/model/kubeadm"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/down"
-	"clusterctl/phases/workflows/kubeadm"
 )
 
 func TestAdoptionCommandsRefuseAnOrdinaryCluster(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/workflows/kubeadm"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/model/kubeadm"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 )
 
 // CheckImport plans the adoption of a cluster that was just imported, and returns the blockers and the warnings about

@@ -16,12 +16,12 @@ import (
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/disruption"
-	"clusterctl/phases/model/finding"
+	"clusterctl/phases/model/kubeadm"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/kubeadm"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/provision/host"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/health"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"

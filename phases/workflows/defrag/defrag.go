@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/phases/clients/access"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
+	"clusterctl/phases/model/access"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"

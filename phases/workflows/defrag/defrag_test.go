@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/clients/etcdapi"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/phases/workflows/defrag"
 	"clusterctl/pki"
 )

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"clusterctl/phases/model/command"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/diagnosis"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/workflows/troubleshoot"
 	"clusterctl/provision/inventory"
 )
 
@@ -37,7 +37,7 @@ func Run(ctx context.Context, s session.Session) (saved []Saved, err error) {
 		screen := l.OpenScreen()
 		defer screen.Close()
 		return run.ConnectTo(ctx, l.Session, run.Intent{Command: command.Defragment}, inv, func(r *run.Run) error {
-			seen, err := diagnosis.EtcdMembers(ctx, s, r.Env)
+			seen, err := troubleshoot.EtcdMembers(ctx, s, r.Env)
 			if err != nil {
 				return err
 			}
@@ -63,7 +63,7 @@ func Run(ctx context.Context, s session.Session) (saved []Saved, err error) {
 func preview(ctx context.Context, s session.Session, inv inventory.Inventory) (session.Plan, error) {
 	plan := session.Plan{Cluster: s.Name(), Whole: true}
 	err := run.ConnectTo(ctx, s, run.Intent{Command: command.Defragment}, inv, func(r *run.Run) error {
-		seen, err := diagnosis.EtcdMembers(ctx, s, r.Env)
+		seen, err := troubleshoot.EtcdMembers(ctx, s, r.Env)
 		if err != nil {
 			return err
 		}

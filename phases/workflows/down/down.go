@@ -7,13 +7,13 @@ import (
 	"fmt"
 
 	"clusterctl/phases"
+	"clusterctl/phases/engine/teardown"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/lock"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
-	"clusterctl/phases/workflows/teardown"
 	"clusterctl/provision/remedy"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"clusterctl/e2e/workflowtest"
-	"clusterctl/phases/workflows/backups"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/provision"
 	"clusterctl/provision/spec"
 )
@@ -104,7 +104,7 @@ func TestClusterWithoutKeysDoesNotCountAsDeleted(t *testing.T) {
 	if len(hosts.Done()) > 0 || !o.State.Exists() {
 		t.Errorf("done %q, state exists: %v", hosts.Done(), o.State.Exists())
 	}
-	if kept, err := backups.Take(t.Context(), o, nil); err == nil || !strings.Contains(err.Error(), "has no state in "+o.State.Path()) {
+	if kept, err := etcdsnapshot.Take(t.Context(), o, nil); err == nil || !strings.Contains(err.Error(), "has no state in "+o.State.Path()) {
 		t.Errorf("backup: %v, error %v", kept, err)
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"errors"
 
 	"clusterctl/phases/model/inputs"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/lock"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/provision"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/clients/health"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"

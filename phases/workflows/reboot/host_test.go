@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/phases/clients/access"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 )
 

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/phases/clients/access"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )

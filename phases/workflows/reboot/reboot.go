@@ -10,9 +10,9 @@ import (
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )

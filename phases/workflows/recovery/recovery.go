@@ -13,17 +13,17 @@ import (
 
 	"clusterctl/components/linux"
 	"clusterctl/phases/checks/check"
+	"clusterctl/phases/engine/rekey"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/inputs"
+	"clusterctl/phases/model/salvage"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/lock"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/rotate"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/salvage"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/host"
@@ -58,7 +58,7 @@ func Recover(ctx context.Context, s session.Session) (*run.Result, error) {
 	if stored, err = s.Keys(); err != nil {
 		return w.Result, err
 	}
-	err = w.Advance(ctx, rotation.Request{Materials: stored.LostAuthorities()})
+	err = w.Advance(ctx, rekey.Request{Materials: stored.LostAuthorities()})
 	return w.Result, cmp.Or(err, w.BackUpKeys(ctx))
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"clusterctl/e2e/workflowtest"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/inventory"

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/e2e/workflowtest"
 	"clusterctl/phases/clients/etcdapi"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"clusterctl/phases/model/command"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"

@@ -8,9 +8,9 @@ import (
 
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/command"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/provision"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"

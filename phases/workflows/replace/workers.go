@@ -7,9 +7,9 @@ import (
 
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
 	"clusterctl/provision"
 )
 

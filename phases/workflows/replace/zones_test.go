@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"clusterctl/e2e/workflowtest"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"

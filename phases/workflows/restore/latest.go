@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/phases/backup"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision/remedy"
 )
 

@@ -7,12 +7,12 @@ import (
 
 	"clusterctl/components/offsite/retention"
 	"clusterctl/e2e/workflowtest"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/storage/backup"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/storage/state"
-	"clusterctl/phases/workflows/backups"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/workflows/etcdsnapshot"
 )
 
 func TestOperatorChoosesBetweenLatestAndNewerData(t *testing.T) {
@@ -47,7 +47,7 @@ func TestOperatorChoosesBetweenLatestAndNewerData(t *testing.T) {
 		}
 		r := &run.Run{Session: s, Intent: run.Intent{Backup: &cluster.Backup{SHA256: "local"}}}
 		sources := backup.Sources{{Backup: retention.Backup{Revision: tt.revision, Taken: taken}, From: "cp-1:latest"}}
-		got, err := "", chooseNewer(t.Context(), r, sources, local, Options{Source: backups.Source{From: tt.from}})
+		got, err := "", chooseNewer(t.Context(), r, sources, local, Options{Source: etcdsnapshot.Source{From: tt.from}})
 		if other, chosen := errors.AsType[*otherSource](err); chosen {
 			got, err = other.from, nil
 		}

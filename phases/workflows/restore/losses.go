@@ -8,12 +8,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"clusterctl/phases/backup"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/pending"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"

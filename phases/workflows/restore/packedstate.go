@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/phases/model/finding"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/report/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/prose"

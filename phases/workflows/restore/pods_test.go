@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/fake"
 
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/model/phasetest"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 )

@@ -8,24 +8,24 @@ import (
 	"fmt"
 
 	"clusterctl/phases"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/checks/preflight"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
+	"clusterctl/phases/model/salvage"
 	"clusterctl/phases/model/upgrade"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/backups"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/salvage"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
 // Options are the flags of a restore.
 type Options struct {
-	backups.Source
+	etcdsnapshot.Source
 	KeepVersion bool // the backup may be of an earlier minor version than the spec
 }
 
@@ -65,14 +65,14 @@ func Restore(ctx context.Context, s session.Session, options Options) (*Result, 
 
 // prepare gets the backup and plans the first run. The caller must call release even after an error.
 func prepare(ctx context.Context, s session.Session, options Options) (first *run.Run, release func(), err error) {
-	from, release, err := backups.Locate(s, options.Source)
+	from, release, err := etcdsnapshot.Locate(s, options.Source)
 	if _, none := errors.AsType[*backup.NoneError](err); none && options.From == backup.Latest {
 		err = chooseRemote(ctx, s, options, err)
 	}
 	if err != nil {
 		return nil, release, err
 	}
-	kept, err := backups.Fetch(ctx, s, run.Intent{Command: command.Restore}, from)
+	kept, err := etcdsnapshot.Fetch(ctx, s, run.Intent{Command: command.Restore}, from)
 	if err != nil {
 		return nil, release, err
 	}

@@ -20,15 +20,15 @@ import (
 	"clusterctl/e2e/sim"
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/e2e/workflowtest"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/upgrade"
-	"clusterctl/phases/storage/backup"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/storage/state/bucket"
-	"clusterctl/phases/workflows/backups"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/spec"
@@ -89,11 +89,11 @@ func TestUnsuitableBackupIsRefusedBeforePlanning(t *testing.T) {
 		}
 		path := filepath.Join(o.State.Path(), "backups", "etcd-20261201T120000Z.db")
 		from := spoil(t, o, path, backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now()})
-		_, err = Restore(t.Context(), o, Options{Source: backups.Source{From: from}})
+		_, err = Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: from}})
 		if c, ok := errors.AsType[workflowtest.Coded](err); !ok || c.ExitCode() != 3 || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v", want, err)
 		}
-		if _, err := backups.Verify(t.Context(), o, backups.Source{From: from}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := etcdsnapshot.Verify(t.Context(), o, etcdsnapshot.Source{From: from}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("to prove it: %v, want %s", err, want)
 		}
 		if len(p.Asked)+len(hosts.Done()) > 0 {
@@ -120,7 +120,7 @@ func TestDeclinedRestoreChangesNothing(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "copy.db")
 	workflowtest.WriteSnapshot(t, path, &backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now().Add(-2 * time.Hour), Encryption: []string{stored.Encryption()[0].Name}})
-	if _, err := Restore(t.Context(), o, Options{Source: backups.Source{From: path}}); !errors.Is(err, workflowtest.ErrNo) || len(hosts.Done()) > 0 {
+	if _, err := Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: path}}); !errors.Is(err, workflowtest.ErrNo) || len(hosts.Done()) > 0 {
 		t.Errorf("error %v, done %q", err, hosts.Done())
 	}
 	if len(p.Plans) != 1 || !strings.Contains(strings.Join(p.Plans[0].Notes, "\n"), "2h0m0s ago: all later changes will be lost") {
@@ -175,21 +175,21 @@ func TestBackupSuppliesALostState(t *testing.T) {
 	}
 	o, p := workflowtest.Open(t, o.Spec.Path)
 	seal(o)
-	if _, err := Restore(t.Context(), o, Options{Source: backups.Source{From: filepath.Join(o.State.Path(), "backups", "copy.db")}}); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients") {
+	if _, err := Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: filepath.Join(o.State.Path(), "backups", "copy.db")}}); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients") {
 		t.Errorf("without the private key: %v", err)
 	}
-	if _, err := backups.Verify(t.Context(), o, backups.Source{From: backup.Latest}); err == nil {
+	if _, err := etcdsnapshot.Verify(t.Context(), o, etcdsnapshot.Source{From: backup.Latest}); err == nil {
 		t.Error("a backup is proven without the keys that it needs")
 	}
 	p.Answer = func(string) error { return workflowtest.ErrNo }
 	o.State.Sealed.Identities = identities
-	if _, err := backups.Verify(t.Context(), o, backups.Source{From: backup.Latest}); err != nil && strings.Contains(err.Error(), "state") {
+	if _, err := etcdsnapshot.Verify(t.Context(), o, etcdsnapshot.Source{From: backup.Latest}); err != nil && strings.Contains(err.Error(), "state") {
 		t.Errorf("the restore test does not use the state of the backup: %v", err)
 	}
 	if files, _ := os.ReadDir(o.State.Path()); len(files) != 1 {
 		t.Errorf("the restore test has left %v", files)
 	}
-	if _, err := Restore(t.Context(), o, Options{Source: backups.Source{From: backup.Latest}}); !errors.Is(err, workflowtest.ErrNo) {
+	if _, err := Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: backup.Latest}}); !errors.Is(err, workflowtest.ErrNo) {
 		t.Errorf("error %v", err)
 	}
 	if files, _ := os.ReadDir(o.State.Path()); len(files) != 1 {
@@ -203,7 +203,7 @@ func TestMissingBackupOnAHostIsExplained(t *testing.T) {
 		workflowtest.CP + ":latest":    "there is no backup on this host yet; use a backup from another etcd host, or list other backups: clusterctl etcd backups " + o.Spec.Path,
 		workflowtest.CP + ":etcd-1.db": "list the host's backups: clusterctl ssh " + o.Spec.Path + " " + workflowtest.CP + " --root -- ls /var/lib/etcd/backups", "cp-9:latest": "--from cp-9:latest",
 	} {
-		if _, err := Restore(t.Context(), o, Options{Source: backups.Source{From: from}}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: from}}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v", from, err)
 		}
 	}
@@ -224,7 +224,7 @@ func TestBackupIsDownloadedFromABucket(t *testing.T) {
 		if o.Copies = nil; from != "s3://latest" {
 			o.Copies = store
 		}
-		if _, err := Restore(t.Context(), o, Options{Source: backups.Source{From: from}}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: from}}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", from, err)
 		}
 	}
@@ -253,7 +253,7 @@ func TestBackupIsDownloadedFromABucket(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := backups.Prune(o, 0); err != nil {
+	if err := etcdsnapshot.Prune(o, 0); err != nil {
 		t.Fatal(err)
 	}
 	if left, _, err := store.Read("identity.json"); err != nil || len(left) == 0 {
@@ -332,7 +332,7 @@ func TestOutdatedCheckoutDoesNotRestore(t *testing.T) {
 		o, p, hosts := workflowtest.Living(t)
 		add(&o, hosts)
 		p.Answer = func(string) error { return workflowtest.ErrNo }
-		_, err := Restore(t.Context(), o, Options{Source: backups.Source{From: workflowtest.OwnBackup(t, o)}})
+		_, err := Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: workflowtest.OwnBackup(t, o)}})
 		if workflowtest.ExitCode(err) != 5 || len(p.Asked) > 0 {
 			t.Fatalf("%s: error %v, prompts %q", name, err, p.Asked)
 		}
@@ -349,7 +349,7 @@ func TestNodesOfTheBackupDoNotBlockAnInterruptedRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.Answer = func(string) error { return workflowtest.ErrNo }
-	if _, err := Restore(t.Context(), o, Options{Source: backups.Source{From: workflowtest.OwnBackup(t, o)}}); !errors.Is(err, workflowtest.ErrNo) {
+	if _, err := Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: workflowtest.OwnBackup(t, o)}}); !errors.Is(err, workflowtest.ErrNo) {
 		t.Errorf("error %v, want the prompt", err)
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/hashicorp/go-version"
 
 	"clusterctl/components/release"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/backups"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -24,7 +24,7 @@ func checkVersion(r *run.Run, kept backup.Kept, options Options) error {
 // refuseNewerBackup refuses data that the spec's version might be unable to read.
 func refuseNewerBackup(c *spec.Cluster, kept backup.Kept) error {
 	wrote := backup.Version(kept)
-	if backups.CompareMinor(wrote, c) <= 0 {
+	if etcdsnapshot.CompareMinor(wrote, c) <= 0 {
 		return nil
 	}
 	return remedy.Refuse("%s has data of Kubernetes v%s or its etcd, which %s might not be able to read; %s", kept.Path, wrote, c.Spec.Kubernetes.Version,
@@ -34,7 +34,7 @@ func refuseNewerBackup(c *spec.Cluster, kept backup.Kept) error {
 // refuseOlderBackup makes the operator decide whether a backup from before a minor upgrade also undoes the upgrade.
 func refuseOlderBackup(r *run.Run, wrote *version.Version, options Options) error {
 	emulated, err := version.NewSemver(r.Model().Release.FormerVersion())
-	if backups.CompareMinor(wrote, r.Spec) >= 0 || options.KeepVersion || err == nil && release.Minor(emulated) == release.Minor(wrote) {
+	if etcdsnapshot.CompareMinor(wrote, r.Spec) >= 0 || options.KeepVersion || err == nil && release.Minor(emulated) == release.Minor(wrote) {
 		return nil
 	}
 	wanted := r.Spec.Spec.Kubernetes.Version

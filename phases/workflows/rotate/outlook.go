@@ -5,20 +5,20 @@ import (
 	"time"
 
 	"clusterctl/phases/checks/withdrawal"
+	"clusterctl/phases/engine/rekey"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/pki"
 )
 
 // foresee records what the whole command does, for the plan that the operator confirms.
-func (w *Workflow) foresee(request rotation.Request) error {
+func (w *Workflow) foresee(request rekey.Request) error {
 	stored, err := w.Keys()
 	if err != nil {
 		return err
 	}
 	revokes := request.Revokes
-	stages := rotation.Foresee(stored, request)
+	stages := rekey.Foresee(stored, request)
 	w.outlook = &run.Outlook{RestartsPods: stages.RestartsPods}
 	if len(stages.Turns) > 0 {
 		w.outlook.Last = new(w.intent)

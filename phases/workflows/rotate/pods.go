@@ -14,8 +14,8 @@ import (
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision/event"
 	"clusterctl/provision/prose"
 )

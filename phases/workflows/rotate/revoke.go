@@ -10,16 +10,16 @@ import (
 	"time"
 
 	"clusterctl/phases/checks/withdrawal"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/health"
+	"clusterctl/phases/engine/rekey"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/model/survey"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/host/sshkey"
@@ -155,7 +155,7 @@ func (w *Workflow) keysToRevoke(stored *pki.Secrets, materials []pki.Material) (
 
 // foreseeRevocation records what is left to do, and which pods may lose access to the API.
 func (w *Workflow) foreseeRevocation(ctx context.Context, stored *pki.Secrets, materials []pki.Material) error {
-	leaked, request := leakedKeys(w.intent.LeakedKeys), rotation.Request{RestartPods: true, Revokes: true}
+	leaked, request := leakedKeys(w.intent.LeakedKeys), rekey.Request{RestartPods: true, Revokes: true}
 	for _, m := range materials {
 		if !leaked.open(stored, m) {
 			continue
@@ -227,7 +227,7 @@ func (w *Workflow) revoke(ctx context.Context, materials []pki.Material) error {
 		if !slices.Contains(materials, pki.EncryptionKeys) || !due(keys, pki.EncryptionKeys) {
 			continue
 		}
-		if err := w.Advance(ctx, rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err != nil {
+		if err := w.Advance(ctx, rekey.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err != nil {
 			return fmt.Errorf("the leaked CAs and signing keys are no longer trusted, but the encryption key is not replaced yet: %w", err)
 		}
 	}
@@ -239,21 +239,21 @@ func (w *Workflow) replaceSigners(ctx context.Context, materials []pki.Material)
 	if len(materials) == 0 {
 		return nil
 	}
-	if err := w.Advance(ctx, rotation.Request{Materials: materials, RestartPods: w.outlook.RestartsPods, AtOnce: true, Revokes: true}); err != nil {
+	if err := w.Advance(ctx, rekey.Request{Materials: materials, RestartPods: w.outlook.RestartsPods, AtOnce: true, Revokes: true}); err != nil {
 		return err
 	}
 	keys, err := w.Keys()
 	if err != nil {
 		return err
 	}
-	trusted := slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return !rotation.UsedByOthers(m) || keys.Stage(m) == pki.Idle })
+	trusted := slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return !rekey.UsedByOthers(m) || keys.Stage(m) == pki.Idle })
 	if len(trusted) == 0 {
 		return nil
 	}
 	if slices.Contains(trusted, clusterCA) { // Afterwards, the time at which a namespace got the new CA is unknown.
 		w.lostAccess = w.stages.LostAccess(ctx)
 	}
-	return w.Advance(ctx, rotation.Request{Materials: trusted, DropFormer: true, AtOnce: true, Revokes: true})
+	return w.Advance(ctx, rekey.Request{Materials: trusted, DropFormer: true, AtOnce: true, Revokes: true})
 }
 
 // explainFailure adds to an error whether the leaked credential still works, and how to continue.

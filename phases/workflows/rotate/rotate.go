@@ -1,5 +1,5 @@
 // Package rotate replaces certificates, CAs and keys while the cluster serves. It is the workflow of "certs rotate",
-// "certs recover" and "certs revoke". Package rotation has the stages of each kind of key.
+// "certs recover" and "certs revoke". Package rekey has the stages of each kind of key.
 package rotate
 
 import (
@@ -8,15 +8,15 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/phases/backup"
 	"clusterctl/phases/checks/check"
-	"clusterctl/phases/clients/access"
+	"clusterctl/phases/engine/rekey"
+	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/backups"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
@@ -25,7 +25,7 @@ import (
 // Rotate moves the requested materials through their stages, see pki.Stage. Each stage is one run, and every host has its
 // result before the next one begins. The same command therefore continues a rotation that was interrupted or had to skip a
 // host. A request without materials renews the certificates that are due.
-func Rotate(ctx context.Context, s session.Session, request rotation.Request) (*run.Result, error) {
+func Rotate(ctx context.Context, s session.Session, request rekey.Request) (*run.Result, error) {
 	stored, err := s.Keys()
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func Rotate(ctx context.Context, s session.Session, request rotation.Request) (*
 	return w.Result, cmp.Or(err, w.BackUpKeys(ctx))
 }
 
-func commandOf(request rotation.Request) command.Command {
+func commandOf(request rekey.Request) command.Command {
 	switch {
 	case len(request.Materials) == 0:
 		return command.RecoverCerts
@@ -65,7 +65,7 @@ type Workflow struct {
 	Result *run.Result // of the latest run
 
 	intent           run.Intent // what all runs have in common
-	stages           *rotation.Rotator
+	stages           *rekey.Rotator
 	outlook          *run.Outlook // of the whole command; nil until its request is known
 	certificatesOnly bool         // see reissue
 	omitted          []string     // the unreachable workers that the command succeeds without
@@ -75,7 +75,7 @@ type Workflow struct {
 // New starts the workflow of a command.
 func New(s session.Session, c command.Command) *Workflow {
 	w := &Workflow{Session: s, intent: run.Intent{Command: c, Remove: run.Removal{KeepWorkers: true}, LoginKey: new(run.LoginKey)}}
-	w.stages = &rotation.Rotator{
+	w.stages = &rekey.Rotator{
 		Spec: s.Spec, State: s.State, ResumesRollback: s.RepeatsUnfinishedRun("--rollback"),
 		Up: w.Stage, Inspect: w.inspect, ReplacePods: w.replacePods, RenewAgentTokens: w.renewAgentTokens, RestartFailed: s.RecordStop,
 		Progress: func() (event.Sink, func()) {
@@ -93,7 +93,7 @@ func New(s session.Session, c command.Command) *Workflow {
 }
 
 // Advance runs the stages that a request asks for, and verifies that each component serves its new certificate.
-func (w *Workflow) Advance(ctx context.Context, request rotation.Request) (err error) {
+func (w *Workflow) Advance(ctx context.Context, request rekey.Request) (err error) {
 	if request.Materials, err = w.stages.Managed(request.Materials); err != nil {
 		return err
 	}
@@ -169,7 +169,7 @@ func (w *Workflow) BackUpKeys(ctx context.Context) error {
 		return err
 	}
 	retry := remedy.Textf("take a backup that includes the new keys: clusterctl etcd backup %s", w.Spec.Path)
-	if _, err := backups.Take(ctx, w.Session, nil); err != nil && w.RequiresOffSite() && !w.State.Emergency {
+	if _, err := etcdsnapshot.Take(ctx, w.Session, nil); err != nil && w.RequiresOffSite() && !w.State.Emergency {
 		return fmt.Errorf("the keys are replaced, but the backup that includes them failed: %v; %s", err, retry)
 	} else if err != nil {
 		w.Warnf("certificates", "the post-rotation backup failed: %v; %s", err, retry)

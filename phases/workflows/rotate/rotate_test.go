@@ -16,16 +16,16 @@ import (
 
 	"clusterctl/e2e/workflowtest"
 	"clusterctl/e2e/world"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/checks/check"
+	"clusterctl/phases/engine/rekey"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/finding"
 	"clusterctl/phases/model/inputs"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/workflows/diagnosis"
-	"clusterctl/phases/workflows/kubeconfig"
-	"clusterctl/phases/workflows/rotation"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/kubeconfig"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
+	"clusterctl/phases/workflows/troubleshoot"
 	"clusterctl/pki"
 	"clusterctl/provision/spec"
 )
@@ -47,14 +47,14 @@ func TestInterruptedRotationIsContinued(t *testing.T) {
 			}
 			return errors.Join(err, p.FinishRotations(o.State))
 		}
-		first := advance(t, o, rotation.Request{Materials: []pki.Material{m}}, up)
+		first := advance(t, o, rekey.Request{Materials: []pki.Material{m}}, up)
 		o, _ = workflowtest.Open(t, o.Spec.Path)
 		before, _, err := o.State.Secrets()
 		if err != nil {
 			t.Fatal(err)
 		}
 		if cut < 4 {
-			if err := advance(t, o, rotation.Request{Materials: []pki.Material{m}}, up); first == nil || err != nil {
+			if err := advance(t, o, rekey.Request{Materials: []pki.Material{m}}, up); first == nil || err != nil {
 				t.Errorf("cut %d: error %v, and then %v", cut, first, err)
 			}
 		}
@@ -86,10 +86,10 @@ func TestSeveralKeysAreReplacedInTheSameRuns(t *testing.T) {
 		seen = append(seen, strings.Join(stages, " "))
 		return errors.Join(err, p.Save(o.State), p.FinishRotations(o.State))
 	}
-	if err := up(rotation.Changes(materials[2])[pki.Idle]); err != nil {
+	if err := up(rekey.Changes(materials[2])[pki.Idle]); err != nil {
 		t.Fatal(err)
 	}
-	if err := advance(t, o, rotation.Request{Materials: materials}, up); err != nil {
+	if err := advance(t, o, rekey.Request{Materials: materials}, up); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"  introduced ", "introduced switched introduced introduced", "introduced switched switched switched", "introduced dropped dropped switched"}
@@ -102,7 +102,7 @@ func TestPodsThatAreReplacedGetTokensOfTheNewKey(t *testing.T) {
 	o, _, _ := workflowtest.Living(t)
 	authority := pki.Material(pki.ClusterCA)
 	var seen []string
-	err := advance(t, o, rotation.Request{Materials: []pki.Material{authority, pki.ServiceAccountKeys}, AtOnce: true, RestartPods: true}, func(change inputs.KeyChange) error {
+	err := advance(t, o, rekey.Request{Materials: []pki.Material{authority, pki.ServiceAccountKeys}, AtOnce: true, RestartPods: true}, func(change inputs.KeyChange) error {
 		p, err := prepare(t, o, change)
 		s := p.Cluster.Secrets
 		if seen = append(seen, string(s.Stage(authority)+" "+s.Stage(pki.ServiceAccountKeys))); s.Stage(authority) != pki.Idle {
@@ -118,7 +118,7 @@ func TestPodsThatAreReplacedGetTokensOfTheNewKey(t *testing.T) {
 func TestUnverifiedRotationSuggestsACheck(t *testing.T) {
 	o, _, hosts := workflowtest.Living(t)
 	hosts.Silence("certificates")
-	if _, err := Rotate(t.Context(), o, rotation.Request{}); err == nil || !strings.Contains(err.Error(), "for details: clusterctl certs check "+o.Spec.Path) {
+	if _, err := Rotate(t.Context(), o, rekey.Request{}); err == nil || !strings.Contains(err.Error(), "for details: clusterctl certs check "+o.Spec.Path) {
 		t.Errorf("error %v", err)
 	}
 }
@@ -163,7 +163,7 @@ func TestRotationToTheCurrentCAIsRefused(t *testing.T) {
 		}
 	}
 	o.Spec.Spec.PKI.Authorities.Etcd = &files
-	_, err = Rotate(t.Context(), o, rotation.Request{Materials: []pki.Material{pki.Material(pki.EtcdCA)}})
+	_, err = Rotate(t.Context(), o, rekey.Request{Materials: []pki.Material{pki.Material(pki.EtcdCA)}})
 	if err == nil || !strings.Contains(err.Error(), "point the spec at the new CA's files, or remove spec.pki.authorities to generate a CA") {
 		t.Errorf("error %v", err)
 	}
@@ -179,7 +179,7 @@ func TestClusterCARotationPausesForNewKubeconfigs(t *testing.T) {
 		}
 		return err
 	}
-	err := advance(t, o, rotation.Request{Materials: []pki.Material{m}}, up)
+	err := advance(t, o, rekey.Request{Materials: []pki.Material{m}}, up)
 	stage, unknown := stageOf(o, m)
 	if err != nil || unknown != nil || stage != pki.Introduced ||
 		!p.Warned("give each user a new kubeconfig: clusterctl kubeconfig "+o.Spec.Path+" --user NAME; then continue the rotation: clusterctl certs rotate "+o.Spec.Path+" --ca cluster") {
@@ -214,7 +214,7 @@ func TestInterruptedClusterCARotationStillPauses(t *testing.T) {
 		}
 		return err
 	}
-	r := rotation.Request{Materials: []pki.Material{pki.Material(pki.ClusterCA)}}
+	r := rekey.Request{Materials: []pki.Material{pki.Material(pki.ClusterCA)}}
 	if err := advance(t, o, r, up); err == nil {
 		t.Fatal("it was not cut off")
 	}
@@ -237,7 +237,7 @@ func TestExpiredCAIsReplacedInTheFirstRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	var stages []pki.Stage
-	err = advance(t, o, rotation.Request{Materials: []pki.Material{m}}, func(change inputs.KeyChange) error {
+	err = advance(t, o, rekey.Request{Materials: []pki.Material{m}}, func(change inputs.KeyChange) error {
 		p, err := prepare(t, o, change)
 		if err != nil {
 			return err
@@ -252,14 +252,14 @@ func TestExpiredCAIsReplacedInTheFirstRun(t *testing.T) {
 
 func TestOnlySelectedCertificatesAreRotated(t *testing.T) {
 	for _, c := range []struct {
-		rotation rotation.Request
+		rotation rekey.Request
 		want     []string
 		wrong    string
 	}{
-		{rotation: rotation.Request{Only: []string{pki.APIServer}}, want: []string{pki.APIServer}},
-		{rotation: rotation.Request{Only: []string{workflowtest.Worker}}, want: []string{pki.Flannel, pki.KubeProxy, pki.Kubelet, pki.KubeletServing, pki.Policies}},
-		{rotation: rotation.Request{Only: []string{pki.APIServer}, Within: 30 * 24 * time.Hour}},
-		{rotation: rotation.Request{Only: []string{"apisrver"}}, wrong: `is named "apisrver"; list the names: clusterctl certs check `},
+		{rotation: rekey.Request{Only: []string{pki.APIServer}}, want: []string{pki.APIServer}},
+		{rotation: rekey.Request{Only: []string{workflowtest.Worker}}, want: []string{pki.Flannel, pki.KubeProxy, pki.Kubelet, pki.KubeletServing, pki.Policies}},
+		{rotation: rekey.Request{Only: []string{pki.APIServer}, Within: 30 * 24 * time.Hour}},
+		{rotation: rekey.Request{Only: []string{"apisrver"}}, wrong: `is named "apisrver"; list the names: clusterctl certs check `},
 	} {
 		o, _, _ := workflowtest.Living(t)
 		var got []string
@@ -304,7 +304,7 @@ func TestRotationIsRolledBack(t *testing.T) {
 				t.Errorf("%s: without a rotation: %v", m, err)
 			}
 			before, _, _ := o.State.Secrets()
-			for change := rotation.Changes(m)[pki.Idle]; ; change = rotation.Changes(m)[pki.Introduced] {
+			for change := rekey.Changes(m)[pki.Idle]; ; change = rekey.Changes(m)[pki.Introduced] {
 				if err := up(change); err != nil {
 					t.Fatal(err)
 				}
@@ -340,7 +340,7 @@ func TestDroppedKeyCannotBeRolledBack(t *testing.T) {
 	const m = pki.Material(pki.FrontProxyCA)
 	o, _, _ := workflowtest.Living(t)
 	for _, stage := range []pki.Stage{pki.Idle, pki.Introduced, pki.Switched} {
-		change := rotation.Changes(m)[stage]
+		change := rekey.Changes(m)[stage]
 		if p, err := prepare(t, o, change); err != nil || p.Save(o.State) != nil {
 			t.Fatal(err)
 		}
@@ -357,7 +357,7 @@ func TestCAOfAnExternalEtcdIsNotRotated(t *testing.T) {
 	if got, err := staged(o, nil).Managed([]pki.Material{pki.Material(pki.EtcdCA), pki.EncryptionKeys}); err != nil || !slices.Equal(got, []pki.Material{pki.EncryptionKeys}) {
 		t.Errorf("with others: %v, %v", got, err)
 	}
-	_, err := Rotate(t.Context(), o, rotation.Request{Materials: []pki.Material{pki.Material(pki.EtcdCA)}})
+	_, err := Rotate(t.Context(), o, rekey.Request{Materials: []pki.Material{pki.Material(pki.EtcdCA)}})
 	if err == nil {
 		t.Fatal("it was replaced")
 	}
@@ -373,25 +373,25 @@ func TestAPIServerOutsideTheSpecBlocksAKeyRotation(t *testing.T) {
 	const refusal = "an API server at 10.240.0.9 is serving this cluster, but its host is not in the spec; shut down that machine"
 	for _, kms := range []*spec.KMS{nil, {Name: "vault", SocketPath: "/run/kms"}} { // which is what a rotation may be for
 		o.Spec.Spec.Kubernetes.KMS = kms
-		if _, err := Rotate(t.Context(), o, rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err == nil || err.Error() != refusal || len(hosts.Done()) > 0 {
+		if _, err := Rotate(t.Context(), o, rekey.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err == nil || err.Error() != refusal || len(hosts.Done()) > 0 {
 			t.Errorf("error %v, done %q", err, hosts.Done())
 		}
 	}
 	o.Spec.Spec.Kubernetes.KMS = nil
-	seen, err := diagnosis.Status(t.Context(), o)
+	seen, err := troubleshoot.Status(t.Context(), o)
 	if err != nil || !slices.ContainsFunc(seen.Problems, func(f finding.Finding) bool { return f.Text() == refusal }) {
 		t.Errorf("problems %v, error %v", seen.Problems, err)
 	}
 }
 
 // staged returns a Rotator that calls up instead of changing hosts.
-func staged(o session.Session, up func(inputs.KeyChange) error) *rotation.Rotator {
+func staged(o session.Session, up func(inputs.KeyChange) error) *rekey.Rotator {
 	r := New(o, command.RotateKeys).stages
 	r.Up = func(_ context.Context, change inputs.KeyChange, _ bool) error { return up(change) }
 	return r
 }
 
-func advance(t *testing.T, o session.Session, r rotation.Request, up func(inputs.KeyChange) error) error {
+func advance(t *testing.T, o session.Session, r rekey.Request, up func(inputs.KeyChange) error) error {
 	return staged(o, up).Advance(t.Context(), r)
 }
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"clusterctl/phases/checks/check"
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/diagnostics/certs"
-	"clusterctl/phases/engine/health"
-	"clusterctl/phases/workflows/diagnosis"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/workflows/troubleshoot"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
@@ -40,7 +40,7 @@ func (w *Workflow) refuseStrangers(ctx context.Context) error {
 func (w *Workflow) awaitNewCertificates(ctx context.Context) error {
 	intent := w.intent
 	intent.Isolated = slices.Concat(intent.Isolated, w.omitted) // These workers still have their old certificates.
-	checker, err := diagnosis.NewCertificateChecker(ctx, w.Session, intent, 0)
+	checker, err := troubleshoot.NewCertificateChecker(ctx, w.Session, intent, 0)
 	if err != nil {
 		return err
 	}

@@ -5,13 +5,13 @@ import (
 	"runtime"
 	"strings"
 
+	"clusterctl/phases/backup"
+	"clusterctl/phases/backup/isolation"
+	"clusterctl/phases/backup/rehearsal"
+	"clusterctl/phases/backup/replica"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/storage/backup"
-	"clusterctl/phases/storage/isolation"
-	"clusterctl/phases/storage/replica"
-	"clusterctl/phases/workflows/rehearsal"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision/spec"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/e2e/workflowtest"
 	"clusterctl/e2e/world"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
 )
 
 func TestOutdatedCheckoutDoesNotRemoveANode(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/e2e/workflowtest"
-	"clusterctl/phases/workflows/run"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/provision"
 	"clusterctl/provision/spec"
 )

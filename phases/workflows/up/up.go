@@ -8,9 +8,9 @@ import (
 
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/command"
-	"clusterctl/phases/workflows/backups"
-	"clusterctl/phases/workflows/run"
-	"clusterctl/phases/workflows/session"
+	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/provision/remedy"
 )
 
@@ -34,7 +34,7 @@ func verifyOffSiteBackup(ctx context.Context, r *run.Run) (err error) {
 	if len(r.State.Sealed.Recipients) > 0 {
 		var saved bool
 		if saved, err = r.Backups().IsRestorable(r.Env.Cluster.Secrets.Turns()); err == nil && (!saved || r.Recipients.Changes()) {
-			_, err = backups.Save(ctx, r, r.Screen, nil)
+			_, err = etcdsnapshot.Save(ctx, r, r.Screen, nil)
 		}
 	}
 	if err == nil && r.Spec.Spec.Etcd.BackupUpload != nil {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/cloudtest"
 	"clusterctl/e2e/golden"
 	"clusterctl/e2e/standin"
-	"clusterctl/provision/cloud/cloudtest"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/inventory"
 )

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 )
 
 // TestPolicyFileIsWhatTheProgramNeeds: docs/aws-policy.json is for whoever runs clusterctl. The actions are those

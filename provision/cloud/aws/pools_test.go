@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/e2e/apicheck"
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 	"clusterctl/provision/spec"
 )
 

@@ -3,7 +3,7 @@ package gcp
 import (
 	"testing"
 
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 )
 
 func TestSecretHostFilesAreNotInUserData(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/cloudtest"
 	"clusterctl/e2e/standin"
-	"clusterctl/provision/cloud/cloudtest"
 )
 
 type recorded = map[string]map[string]map[string]any

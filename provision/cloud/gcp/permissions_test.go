@@ -6,7 +6,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 )
 
 // TestRoleFileIsWhatTheProgramNeeds: docs/gcp-role.yaml is for whoever runs clusterctl. The permissions are those of

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 )
 
 func TestOnlyNewGPUMachinesStopForMaintenance(t *testing.T) {

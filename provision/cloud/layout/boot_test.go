@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/hosttest"
 
 	"golang.org/x/crypto/ssh"
 )

@@ -3,7 +3,7 @@ package vsphere
 import (
 	"testing"
 
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 )
 
 func TestSecretHostFilesAreNotInUserData(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 )
 
 // TestPrivilegesAreWhatTheProgramNeeds: docs/vsphere-privileges.txt is for whoever runs clusterctl. They are those

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/provision/cloud/cloudtest"
+	"clusterctl/e2e/cloudtest"
 	"clusterctl/provision/cloud/layout"
 
 	"github.com/vmware/govmomi/object"

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 )

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 )

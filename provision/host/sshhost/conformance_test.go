@@ -6,7 +6,7 @@ import (
 	"os/user"
 	"testing"
 
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host/sshhost"
 )
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 )

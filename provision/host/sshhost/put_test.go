@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 )
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"clusterctl/e2e/hosttest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/host/sshkey"
 )

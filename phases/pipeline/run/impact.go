@@ -1,0 +1,251 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"clusterctl/components/kubernetes"
+	"clusterctl/components/resource"
+	"clusterctl/phases/checks/check"
+	"clusterctl/phases/checks/withdrawal"
+	"clusterctl/phases/clients/kube"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/engine/disruption"
+	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/model/plan"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/provision"
+	"clusterctl/provision/inventory"
+)
+
+func (r *Run) evictions() []session.Eviction {
+	nodes := map[disruption.Workload][]string{}
+	for node, d := range check.Displaced(r.Planned, r.Observed) {
+		for i := range d.Pods {
+			w := disruption.OwnerOf(&d.Pods[i])
+			nodes[w] = append(nodes[w], node)
+		}
+	}
+	var out []session.Eviction
+	for _, w := range slices.SortedFunc(maps.Keys(nodes), disruption.Workload.Compare) {
+		slices.Sort(nodes[w])
+		out = append(out, session.Eviction{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Nodes: slices.Compact(nodes[w])})
+	}
+	return out
+}
+
+func (r *Run) impact() *session.Impact {
+	c := r.Model()
+	out := &session.Impact{NewCluster: r.fresh && c.Restore == nil && !c.HasNamesake(r.Observed), Version: c.Release.Kubernetes, Incomplete: r.unreached || r.Unsure() != nil, APIDowntime: apiDowntime(c, r.Planned)}
+	if h, _ := c.Inventory.Get(c.Replace.Host); c.Replace.Reinstalls() &&
+		(h.Role == inventory.ControlPlane && len(c.Inventory.ControlPlanes()) == 1 || c.Inventory.RunsEtcd(h) && len(c.Inventory.Members()) == 1) {
+		out.APIDowntime = append(out.APIDowntime, h.Name+" is reinstalled")
+	}
+	r.addVersions(out)
+	r.addHosts(out)
+	out.Evictions, out.Recipients = r.evictions(), r.Recipients
+	out.Grants = newGrants(c.OurAddons(), r.Planned)
+	out.Withdrawals, out.Outages, out.Budgets = r.withdrawals, r.workloads.Outages, r.workloads.Budgets
+	out.OfContent = r.contentEffects(out)
+	for _, w := range r.withdrawals {
+		if w.APIName != "" {
+			out.APIDowntime = append(out.APIDowntime, "permanent for the clients of "+w.APIName)
+		}
+	}
+	for _, a := range r.detached {
+		out.OfSteps = append(out.OfSteps, session.Effect{Kind: session.Drains, What: "remove " + a.Title + " or its replacement"})
+	}
+	purges := false
+	for s := range engine.Each(r.Planned) {
+		if s.Verb != plan.Drain || !r.silent(s.Key.Name) {
+			addInterruption(out, s)
+		}
+		out.OfSteps = append(out.OfSteps, objectEffects(s)...)
+		if data := deletedData(c, s); data != "" {
+			out.DeletedData, purges = append(out.DeletedData, data), c.Purge
+		}
+	}
+	if c.Restore != nil && len(out.APIDowntime) > 0 {
+		out.DeletedData = append(out.DeletedData, "all changes to API objects since the backup")
+	}
+	hosts := c.Known().Names()
+	for _, change := range r.MachineChanges() {
+		out.OfSteps = append(out.OfSteps, MachineEffect(change, hosts))
+		if change.Kind == "host" && (change.Verb == provision.Delete || change.Verb == provision.Replace && change.Name == c.Replace.Host) {
+			out.DeletedData = append(out.DeletedData, MachineData(change.Name))
+		}
+	}
+	out.RequiredFlags = r.Intent.Remove.missingFlags(c, out.Removed)
+	if purges {
+		out.RequiredFlags = append(out.RequiredFlags, "--purge")
+	}
+	if r.later != nil {
+		addLater(out, r.later)
+	}
+	return out
+}
+
+// MachineData describes the data that is deleted with a machine.
+func MachineData(name string) string { return "machine " + name + " and its local disks" }
+
+// MachineEffect returns the effect of a provider's change. An address or a disk counts for that of the hosts which owns it.
+func MachineEffect(c provision.Change, hosts []string) session.Effect {
+	out := session.Effect{Kind: session.Machines, What: fmt.Sprintf("%s %s %s", c.Verb, c.Kind, c.Name)}
+	if c.Verb == provision.Delete {
+		out.Kind = session.Deletions
+	}
+	if c.Kind == "host" || c.Kind == AutoscaledKind {
+		out.Host, out.What = c.Name, string(c.Verb)+" the machine"
+	} else if i := slices.IndexFunc(hosts, c.BelongsTo); i >= 0 {
+		out.Host = hosts[i]
+	}
+	return out
+}
+
+// objectEffects returns the effect of a step that deletes an API object or updates a workload, which may replace its pods.
+func objectEffects(s plan.Step) []session.Effect {
+	switch want := s.Want.(type) {
+	case resource.NoObject:
+		return []session.Effect{{Kind: session.Deletions, What: "delete " + want.Title()}}
+	case resource.Manifest:
+		if s.Verb == plan.Update && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, want.Object.GetKind()) {
+			return []session.Effect{{Kind: session.Restarts, What: "update " + want.Title()}}
+		}
+	}
+	return nil
+}
+
+// findWithdrawals finds what the plan takes away. A restore and an adoption replace the objects that it would read.
+func (r *Run) findWithdrawals(ctx context.Context) []withdrawal.Withdrawal {
+	c, e := r.Model(), r.Env
+	if r.fresh || c.Restore != nil || c.AdoptionStep != 0 || !r.Changes() {
+		return nil
+	}
+	in := withdrawal.Input{Spec: c.Spec, Steps: slices.Collect(engine.Each(r.Planned)), Provider: r.Machines, Contents: r.contents,
+		Get: func(context.Context, *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+			return nil, r.Observed.APIError
+		}}
+	if r.modelled != nil {
+		in.Get = r.modelledObject
+	} else if r.Observed.APIError == nil {
+		in.API, in.Get = e.Kube, e.Kube.Get
+	}
+	if r.Observed.Nodes != nil {
+		in.Nodes, in.NodesAfter = r.Observed.Nodes.Items, check.NodesAfter(r.Observed.Nodes.Items, c.Inventory, r.Planned)
+		for _, h := range c.Inventory.Nodes() {
+			if c.OnStandby(h.Name) { // The autoscaler starts it for a pod that it accepts.
+				in.NodesAfter = append(in.NodesAfter, kube.NodeAfter(&corev1.Node{}, kubernetes.Node(c.Node(h)).(resource.Node)))
+			}
+		}
+	}
+	return withdrawal.Find(ctx, in)
+}
+
+// silent reports whether a node's kubelet has stopped reporting. Its pods cannot end, so the run only cordons it.
+func (r *Run) silent(name string) bool {
+	return r.Observed.Nodes != nil && slices.ContainsFunc(r.Observed.Nodes.Items, func(n corev1.Node) bool { return n.Name == name && kube.Silent(n) })
+}
+
+func (r *Run) addVersions(to *session.Impact) {
+	for _, change := range r.Path.Changes {
+		if !strings.HasPrefix(change.Component, "kube") {
+			continue
+		}
+		if len(to.PreviousVersions) == 0 { // The API server comes first, and may emulate a version.
+			to.Version = change.To
+		}
+		for _, from := range change.From {
+			if change.To == to.Version && from != to.Version && !slices.Contains(to.PreviousVersions, from) {
+				to.PreviousVersions = append(to.PreviousVersions, from)
+			}
+		}
+	}
+}
+
+func (r *Run) addHosts(to *session.Impact) {
+	c := r.Model()
+	known, created, touched := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	for _, h := range c.Before.Hosts {
+		known[h.Name] = true
+	}
+	for _, change := range r.Machines {
+		if change.Kind == "host" {
+			created[change.Name], touched[change.Name] = change.Verb == provision.Create, change.Verb == provision.Delete
+		}
+	}
+	for s := range engine.Each(r.Planned) {
+		touched[s.Key.Host], touched[s.Key.Name] = true, true
+		if s.Key.Kind == resource.KindRecord && s.Verb == plan.Create && c.Hosts[s.Key.Host].Condition.Responds() && len(c.Running[s.Key.Host]) == 0 {
+			created[s.Key.Host] = true // The state lists it, but nothing was installed.
+		}
+	}
+	for _, h := range c.Inventory.Hosts {
+		switch {
+		case h.Name == c.Replace.Host && (known[h.Name] || len(c.Running[h.Name]) > 0): // An older state may not list the host.
+			to.Replaced = append(to.Replaced, h)
+		case to.NewCluster || created[h.Name] || len(known) > 0 && !known[h.Name] && len(c.Running[h.Name]) == 0:
+			to.Added = append(to.Added, h)
+		}
+	}
+	for _, l := range c.Departing() {
+		if c.Restore != nil || touched[l.Host.Name] { // A restore leaves the removal to the run that follows it.
+			to.Removed = append(to.Removed, l.Host)
+		}
+	}
+}
+
+func addInterruption(i *session.Impact, s plan.Step) {
+	add := func(list []session.Interruption, component string) []session.Interruption {
+		n := slices.IndexFunc(list, func(in session.Interruption) bool { return in.Component == component })
+		if n < 0 {
+			return append(list, session.Interruption{Component: component, Hosts: []string{s.Key.Host}})
+		}
+		if !slices.Contains(list[n].Hosts, s.Key.Host) {
+			list[n].Hosts = append(list[n].Hosts, s.Key.Host)
+		}
+		return list
+	}
+	unit := strings.TrimSuffix(s.Key.Name, ".service")
+	switch {
+	case s.Verb == plan.Check:
+	case s.Verb == plan.Drain, s.Key.Kind == resource.KindNoPods:
+		if !slices.Contains(i.Drains, s.Key.Name) {
+			i.Drains = append(i.Drains, s.Key.Name)
+		}
+	case s.Key.Kind == resource.KindReboot:
+		i.Restarts = add(i.Restarts, "operating system")
+	case s.Key.Kind == resource.KindAgentPods:
+		i.Restarts = append(i.Restarts, session.Interruption{Component: "pod network", Hosts: s.Want.(resource.AgentPods).Nodes})
+	case s.Key.Kind == resource.KindBridge:
+		i.Restarts = add(i.Restarts, "pods")
+	case s.Interrupts() && s.Verb == plan.Restart:
+		i.Restarts = add(i.Restarts, unit)
+	case s.Interrupts():
+		i.Stops = add(i.Stops, unit)
+	}
+}
+
+// deletedData describes the data that a step destroys, or returns "".
+func deletedData(c *cluster.Model, s plan.Step) string {
+	switch want := s.Want.(type) {
+	case resource.NoObject:
+		if want.Data != "" {
+			return fmt.Sprintf("%s (%s)", want.Title(), strings.TrimPrefix(want.Data, resource.HoldsData))
+		}
+	case resource.Vacant:
+		h, _ := c.Known().Get(want.Host)
+		if want.Reinstall && h.Role != inventory.Etcd {
+			return "the containers, images, pod logs and emptyDir volumes on " + want.Host
+		}
+		if want.Purge && h.Role != inventory.Worker && !c.Inventory.ExternalEtcd {
+			return "the etcd data on " + want.Host
+		}
+	}
+	return ""
+}

@@ -1,0 +1,154 @@
+// Package run is the pipeline that every change of a cluster passes through. It inspects the cluster, checks and confirms
+// the plan, takes the locks, and applies the plan. An Intent says what the run is for.
+package run
+
+import (
+	"context"
+	"fmt"
+
+	"clusterctl/phases/checks/check"
+	"clusterctl/phases/checks/withdrawal"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/engine/standby"
+	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/model/inputs"
+	"clusterctl/phases/model/pending"
+	"clusterctl/phases/model/survey"
+	"clusterctl/phases/model/upgrade"
+	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
+	"clusterctl/phases/storage/state"
+	"clusterctl/provision"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
+)
+
+// Run is one pass of an intent over a cluster. Inspect creates it, and the caller must close it.
+type Run struct {
+	session.Session
+	Intent Intent
+	Env    *engine.Env // the connections
+
+	// These fields are the result of the latest survey.
+	Prepared   inputs.Prepared
+	Observed   cluster.Snapshot
+	Machines   []provision.Change               // the provider's plan
+	Absent     map[string]cluster.HostCondition // the hosts that do not run yet
+	Planned    []engine.Planned
+	Path       upgrade.Path // from the running versions to those of the spec
+	Recipients state.Recipients
+	Unfinished []pending.Operation
+	Findings   []finding.Finding
+	Refusals   []finding.Finding
+	Notes      []string
+	Skipped    []error  // why the run continues without some workers
+	Isolated   []string // those of them that the run has found isolated
+
+	// These fields are set while Execute holds the lock.
+	Lock   *session.Locked
+	Screen *session.Screen
+
+	pool        *host.Pool
+	pooled      inventory.Inventory // the hosts that pool was opened for
+	contents    survey.Contents     // of the files that the plan updates
+	withdrawals []withdrawal.Withdrawal
+	workloads   check.Workloads
+	detached    []session.Action
+	later       *session.Impact // of Intent.Outlook; may be nil
+	unreached   bool            // no host is reachable, so only the infrastructure is planned
+	fresh       bool            // the run creates the cluster
+	spared      []string        // the removed hosts whose machines the run does not delete
+	omitted     []string        // see Result
+	addonError  error           // an add-on of the spec is unhealthy, but everything else is applied
+	standby     standby.Run
+	modelled    *survey.Modelled // stands for the cluster in a run of Compare; otherwise nil
+
+	lacksLoginKey    bool // this machine had no generated SSH key when the run was planned
+	replacesLoginKey bool
+}
+
+// Result is how a run has ended.
+type Result struct {
+	Hosts        int      // of the spec
+	Skipped      int      // of these, the number that the run has continued without
+	Omitted      []string // the skipped workers that the command succeeds without
+	Version      string   // of Kubernetes
+	Former       string   // the version that the control plane emulates; may be empty
+	Kubeconfig   string   // the path of the administrator's; empty after a part of the phases
+	Inside       bool     // its addresses are reachable only through a bastion
+	LoadBalancer string   // the provider's, if the spec's endpoint is another name
+}
+
+// Reconcile inspects the cluster and executes the plan. If the run has skipped hosts, it returns both a result and an error.
+func Reconcile(ctx context.Context, s session.Session, intent Intent) (*Result, error) {
+	r, err := Inspect(ctx, s, intent, check.Plan)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return r.Execute(ctx)
+}
+
+// Inspect surveys the cluster, plans the intent and runs the checks. It changes nothing.
+func Inspect(ctx context.Context, s session.Session, intent Intent, checks Checks) (*Run, error) {
+	if err := intent.Reviewed.checkCommands(s); err != nil {
+		return nil, err
+	}
+	r, err := inspect(ctx, s, intent, checks)
+	if err != nil || len(r.Path.Stops) == 0 || !intent.Command.Defers() {
+		return r, err
+	}
+	return r.atRunningVersion(ctx, intent, checks)
+}
+
+// Execute asks for confirmation, takes the locks and applies the plan.
+func (r *Run) Execute(ctx context.Context) (result *Result, err error) {
+	if err := r.confirm(ctx); err != nil {
+		return nil, err
+	}
+	err = r.Exclusively(ctx, r.lockRequest(), func(ctx context.Context, l *session.Locked) (err error) {
+		r.Session, r.Lock, r.Screen = l.Session, l, l.OpenScreen()
+		defer r.Screen.Close()
+		if err := r.begin(ctx); err != nil {
+			return err
+		}
+		if r.Intent.Apply != nil {
+			result, err = r.Intent.Apply(ctx, r)
+		} else {
+			result, err = r.apply(ctx)
+		}
+		return err
+	})
+	return result, err
+}
+
+// Continue applies the plan under the lock of an earlier run, whose confirmed plan has announced it.
+func (r *Run) Continue(ctx context.Context, confirmed *Run) (*Result, error) {
+	r.Lock, r.Screen, r.standby = confirmed.Lock, confirmed.Screen, confirmed.standby
+	r.Lock.Deadline = engine.Deadline{}                      // The host is out of service until this run ends.
+	confirmed.Absent[r.Intent.Installs] = cluster.NotCreated // All steps of its installation are confirmed.
+	if err := r.reconfirm(ctx, confirmed); err != nil {
+		return nil, err
+	}
+	return r.apply(ctx)
+}
+
+// Model returns the cluster as the plan has it.
+func (r *Run) Model() *cluster.Model { return r.Prepared.Cluster }
+
+// use continues the run with a newer model.
+func (r *Run) use(c *cluster.Model) {
+	r.Prepared.Cluster = c
+	r.Env.Use(c)
+}
+
+// Notef adds a note to the plan.
+func (r *Run) Notef(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
+// Condition returns the condition of a host.
+func (r *Run) Condition(name string) cluster.HostCondition { return r.Model().Hosts[name].Condition }
+
+// LeftOut reports whether the run leaves a host unchanged, because it is unreachable or was not selected.
+func (r *Run) LeftOut(name string) bool { return !r.Model().Hosts[name].InScope() }

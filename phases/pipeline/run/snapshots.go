@@ -1,0 +1,111 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"clusterctl/phases/backup"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/model/command"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// SaveBeforeChanges takes a snapshot before an upgrade, an adoption, a purge or the departure of an etcd host. It also
+// copies the backups of such a host. A failure does not stop an emergency.
+func (r *Run) SaveBeforeChanges(ctx context.Context) error {
+	c := r.Env.Cluster
+	if !r.Changes() || r.fresh {
+		return nil
+	}
+	departing := departingMembers(c)
+	upgrades := (len(r.Path.Stops) > 0 || c.StartsAdoption()) && engine.Steps(r.Planned) > 0
+	deletes := (len(departing) > 0 || r.Intent.Remove.Purge) && r.Intent.Command != command.Restore
+	if upgrades || deletes {
+		switch err := r.saveSnapshot(ctx); {
+		case err == nil && upgrades:
+			r.markUpgrade(ctx)
+		case err == nil:
+		case c.Inventory.ExternalEtcd: // Its administrator may forbid snapshots.
+			r.Screen.Warn("backup", "the external etcd was not backed up", err)
+		case r.State.Emergency && !upgrades:
+			r.Screen.Warn("backup", "continuing without a new snapshot", err)
+		default:
+			return err
+		}
+	}
+	for _, h := range departing {
+		if !c.Hosts[h.Name].Condition.Responds() || slices.ContainsFunc(c.LeaveWith(h.Name), func(l cluster.Leaver) bool { return l.Host.Name == h.Name && l.Away }) {
+			continue
+		}
+		copied, err := r.Backups().Evacuate(ctx, r.Env.Clients, h.Name)
+		if copied > 0 {
+			r.Screen.Note("backup", fmt.Sprintf("copied the backups of %s to %s (files: %d)", h.Name, r.State.BackupDir(), copied))
+		}
+		if err != nil {
+			r.Screen.Warn("backup", "cannot keep all backups of "+h.Name, err)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// departingMembers returns the etcd hosts that the run removes, demotes or replaces.
+func departingMembers(c *cluster.Model) []inventory.Host {
+	return slices.DeleteFunc(c.Before.Members(), func(before inventory.Host) bool {
+		now, stays := c.Inventory.Get(before.Name)
+		if !stays {
+			return !slices.ContainsFunc(c.Departing(), func(l cluster.Leaver) bool { return l.Host.Name == before.Name })
+		}
+		return c.Inventory.RunsEtcd(now) && now.Name != c.Replace.Host
+	})
+}
+
+// saveSnapshot stores a snapshot locally and in the bucket, because the disk of a pipeline's machine may go with the job.
+// Only an emergency continues if the snapshot would not restore, or if its upload fails.
+func (r *Run) saveSnapshot(ctx context.Context) error {
+	path, err := backup.Take(ctx, r.Env.Clients, r.State, r.Screen)
+	switch {
+	case path == "":
+		return err
+	case err != nil && !r.State.Emergency:
+		return fmt.Errorf("the snapshot was saved as %s, but %w", path, err)
+	case err != nil:
+		r.Screen.Warn("backup", "the snapshot may not restore", err)
+	}
+	r.Screen.Note("backup", "saved an etcd snapshot to "+path)
+	if _, err := r.Backups().Keep(path, nil); err != nil && r.RequiresOffSite() && !r.State.Emergency {
+		return remedy.With(err, "to continue with only the local snapshot, add offsite-backup to spec.host.ignorePreflight")
+	} else if err != nil {
+		r.Screen.Warn("backup", "the snapshot was saved only locally", err)
+	}
+	return nil
+}
+
+// markUpgrade records in etcd that an upgrade has started.
+func (r *Run) markUpgrade(ctx context.Context) {
+	if c := r.Env.Cluster; c.StartsAdoption() || c.Inventory.ExternalEtcd {
+		return
+	}
+	if err := backup.MarkUpgrade(ctx, r.Env.Clients); err != nil {
+		r.Screen.Warn("backup", "backups from the middle of this upgrade may count as the previous version", err)
+	}
+}
+
+// saveSuperseded stops a second etcd cluster and saves its data, before the run cleans up its hosts.
+func (r *Run) saveSuperseded(ctx context.Context) error {
+	for _, l := range r.Env.Cluster.Leaving {
+		if !r.Env.Cluster.Hosts[l.Host.Name].Superseded || l.Away {
+			continue
+		}
+		path, err := backup.StopAndSave(ctx, r.Env.Clients, r.State, l.Host)
+		if err != nil {
+			return fmt.Errorf("cannot save the etcd data of %s before its removal: %w", l.Host.Name, err)
+		}
+		if path != "" {
+			r.Screen.Note("backup", "saved the superseded etcd data of "+l.Host.Name+" to "+path)
+		}
+	}
+	return nil
+}
