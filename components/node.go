@@ -238,7 +238,7 @@ func (n Node) Binary(name string) (Binary, error) {
 			args = append(args, "--with", part)
 		}
 		return Binary{}, remedy.With(fmt.Errorf("the bundle for %s has no artifact %q", n.Release.Kubernetes, name),
-			"rebuild the bundle: clusterctl bundle build --kubernetes %s", args)
+			remedy.Do("rebuild the bundle").Run("clusterctl", "bundle", "build", "--kubernetes").Args(args...))
 	}
 	return b, nil
 }

@@ -81,7 +81,7 @@ func (n Node) LeafFile(name string) (resource.File, error) {
 	leaf, ok := n.Secrets.Leaf(n.Host.Name, name)
 	if !ok {
 		return resource.File{}, remedy.With(fmt.Errorf("the %s certificate of %s is missing from the cluster state", name, n.Host.Name),
-			"to issue missing certificates: clusterctl up %s", n.Spec.Path)
+			remedy.Do("to issue missing certificates").Run("clusterctl", "up", n.Spec.Path))
 	}
 	f := Secret(n.Host.Name, Certificates[name].Path, leaf.Bundle().Reveal())
 	f.Needs = "any issuer"

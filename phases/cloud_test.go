@@ -76,7 +76,7 @@ func TestACloudControllerOfTheUsersThatDoesNothingIsTheirs(t *testing.T) {
 	if len(gates) != 1 {
 		t.Fatalf("%d conditions", len(gates))
 	}
-	if got := gates[0].Explain(t.Context()); !strings.HasSuffix(got, "; check that its pods are running: clusterctl kubectl spec.yaml -- get pods --all-namespaces") {
+	if got := gates[0].Remedy(t.Context()).String(); !strings.HasSuffix(got, "check that its pods are running: clusterctl kubectl spec.yaml -- get pods --all-namespaces") {
 		t.Errorf("it says %q", got)
 	}
 }

@@ -75,7 +75,7 @@ func TestNothingIsCopiedToAnExternalEtcd(t *testing.T) {
 	}
 	theirs.Identity, ours.Identity = ours.Identity, theirs.Identity
 	for c, do := range map[*cluster.Model]string{theirs: "remove spec.etcd.external, or create a new cluster", ours: "add spec.etcd.external back, or create a new cluster"} {
-		if refused := cluster.Refusals(c); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), do) {
+		if refused := cluster.Refusals(c); len(refused) != 1 || !strings.HasPrefix(refused[0].Remedy.String(), do) {
 			t.Errorf("refused %+v, want %q", refused, do)
 		}
 	}
@@ -95,7 +95,7 @@ func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
 		Reports: map[string]observe.Report{"cp-1": {}, "etcd-1": {}, "worker-1": {}},
 	})
 	refused := cluster.Refusals(c)
-	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "start etcd.service on this host, then retry; if etcd does not start, revert the spec and run: clusterctl up spec.yaml") {
+	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(refused[0].Remedy.String(), "start etcd.service on this host, then retry; if etcd does not start, revert the spec and run: clusterctl up spec.yaml") {
 		t.Errorf("refused %+v", refused)
 	}
 }
@@ -143,7 +143,7 @@ func TestAShareOfAnEtcdBelongsToOneCluster(t *testing.T) {
 		}
 		var got string
 		if refused := check.JudgeShare(c, s.share); refused != nil {
-			got = string(refused.Remedy)
+			got = refused.Remedy.String()
 		}
 		if got != s.want {
 			t.Errorf("%s: %q, want %q", name, got, s.want)
@@ -164,13 +164,13 @@ func TestAClusterKeepsItsExternalEtcdWhileItIsOff(t *testing.T) {
 		t.Errorf("a first run that was cut off is not continued: %+v", refused)
 	}
 	c.Spec.Spec.Etcd.External.Prefix = "/other"
-	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy != "revert spec.etcd.external.prefix" {
+	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy.String() != "revert spec.etcd.external.prefix" {
 		t.Errorf("below another prefix: refused %+v", refused)
 	}
 	own := phasetest.ClusterOf(t, one, c.Secrets)
 	own.Identity = components.Identity{EtcdToken: own.Identity.EtcdToken, EtcdPrefix: prefix}
 	own = phasetest.Resolve(t, own, off)
-	if refused := cluster.Refusals(own); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), "add spec.etcd.external back, or create a new cluster") {
+	if refused := cluster.Refusals(own); len(refused) != 1 || !strings.HasPrefix(refused[0].Remedy.String(), "add spec.etcd.external back, or create a new cluster") {
 		t.Errorf("with etcd of its own: refused %+v", refused)
 	}
 }
@@ -185,7 +185,7 @@ func TestAnExternalEtcdIsLeftAlone(t *testing.T) {
 		}
 	}
 	c.Running = cluster.Versions{"cp-1": {"etcd": "v3.7.5"}}
-	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy != "run the external etcd on hosts outside the cluster" {
+	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy.String() != "run the external etcd on hosts outside the cluster" {
 		t.Errorf("beside an etcd on a control plane: refused %+v", refused)
 	}
 }
@@ -224,7 +224,7 @@ func TestAnExternalEtcdThatNobodyReachesIsNamedBeforeAnythingIsChanged(t *testin
 	synctest.Test(t, func(t *testing.T) {
 		found := check.AskExternalEtcd(t.Context(), env)
 		if len(found) != 1 || found[0].IsRefusal() || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, "no route to etcd.example.com:2379") ||
-			found[0].Remedy != "check that the control-plane hosts can reach etcd, and check the certificate files in spec.etcd.external" {
+			found[0].Remedy.String() != "check that the control-plane hosts can reach etcd, and check the certificate files in spec.etcd.external" {
 			t.Errorf("found %+v", found)
 		}
 	})

@@ -14,7 +14,7 @@ func TestKubeletDirCannotChange(t *testing.T) {
 	c.Before.Hosts[1].CustomKubeletDir = "/data/kubelet"
 	refused := cluster.Refusals(c)
 	if len(refused) != 1 || refused[0].Message != "kubeletDir cannot be changed: the spec has /var/lib/kubelet, but the host uses /data/kubelet" ||
-		refused[0].Remedy != "revert the change; to use another directory, remove the host from the cluster and add it again" {
+		refused[0].Remedy.String() != "revert the change; to use another directory, remove the host from the cluster and add it again" {
 		t.Errorf("refused %+v", refused)
 	}
 	if got := c.Vacant(c.Inventory.Hosts[1], true).KubeletDir; got != "/data/kubelet" {

@@ -64,7 +64,7 @@ func TestWhatPodsHaveOfTheNetworkStays(t *testing.T) {
 		network := c.Spec.Spec.Network
 		c.Live.ServiceCIDR, c.Live.PodCIDR, c.Live.ClusterDomain, c.Live.NodeMask = network.ServiceCIDR, network.PodCIDR, network.ClusterDomain, network.NodeMask-1
 		edit(c)
-		if refused := cluster.Refusals(c); len(refused) != 1 || string(refused[0].Remedy) != want {
+		if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy.String() != want {
 			t.Errorf("refused %+v, want %q alone", refused, want)
 		}
 	}

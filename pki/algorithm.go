@@ -41,7 +41,7 @@ func (a Algorithm) generate(rand io.Reader) (crypto.Signer, error) {
 	case RSA:
 		return rsa.GenerateKey(rand, rsaBits)
 	}
-	return nil, remedy.With(fmt.Errorf("unknown key algorithm %q", a), "use %s or %s", ECDSA, RSA)
+	return nil, remedy.With(fmt.Errorf("unknown key algorithm %q", a), remedy.Do("use %s or %s", ECDSA, RSA))
 }
 
 // algorithmOf tells how a public key was made; empty when it is neither.

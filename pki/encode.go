@@ -168,9 +168,12 @@ func (s *Secrets) Encode() ([]byte, error) {
 // NewerError is a stored form that only a later program reads. Nothing is wrong with it.
 type NewerError struct{ Format int }
 
-func (e *NewerError) Error() string {
-	return fmt.Sprintf("written by a newer clusterctl (file format version %d; the newest supported is %d); %s", e.Format, formatRotated,
-		remedy.Text("use a newer release of clusterctl"))
+func (e *NewerError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *NewerError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("written by a newer clusterctl (file format version %d; the newest supported is %d)", e.Format, formatRotated).
+		With(remedy.Do("use a newer release of clusterctl"))}
 }
 
 // Decode reads what Encode wrote and refuses anything that is damaged or incomplete, and with a *NewerError what a

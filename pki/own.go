@@ -32,7 +32,7 @@ func OwnCA(name Authority, certPEM, keyPEM []byte, now time.Time) (CA, error) {
 		return CA{}, err
 	}
 	if !samePublic(cert.PublicKey, key.Public()) {
-		return CA{}, remedy.With(errForeignKey, "check that keyPath is this CA's key, and that the certPath file has the CA certificate first, followed by its issuer chain")
+		return CA{}, remedy.With(errForeignKey, remedy.Do("check that keyPath is this CA's key, and that the certPath file has the CA certificate first, followed by its issuer chain"))
 	}
 	stored, err := encodeKey(key)
 	if err != nil {
@@ -140,7 +140,7 @@ func ownKey(data []byte) (crypto.Signer, error) {
 			continue
 		}
 		if block.Type == "ENCRYPTED PRIVATE KEY" || bytes.Contains([]byte(block.Headers["Proc-Type"]), []byte("ENCRYPTED")) {
-			return nil, remedy.With(errors.New("the private key is encrypted"), "decrypt it: openssl pkey -in KEY -out PLAIN")
+			return nil, remedy.With(errors.New("the private key is encrypted"), remedy.Do("decrypt it").Run("openssl", "pkey", "-in", "KEY", "-out", "PLAIN"))
 		}
 		for _, parse := range []func([]byte) (any, error){
 			x509.ParsePKCS8PrivateKey,
@@ -171,7 +171,7 @@ func (c CA) Is(certPEM []byte) bool {
 func (c CA) Apart(others ...CA) error {
 	for _, o := range others {
 		if samePublic(c.cert.PublicKey, o.cert.PublicKey) {
-			return remedy.With(fmt.Errorf("the %s has the same key as the %s, so client certificates issued by one CA would be valid for both", c.Name.Title(), o.Name.Title()), "use a separate CA")
+			return remedy.With(fmt.Errorf("the %s has the same key as the %s, so client certificates issued by one CA would be valid for both", c.Name.Title(), o.Name.Title()), remedy.Do("use a separate CA"))
 		}
 	}
 	return nil

@@ -31,14 +31,17 @@ type Bundle struct {
 // make it.
 type NotBuiltError struct{ Dir, Kubernetes, OS, Arch string }
 
-func (e *NotBuiltError) Error() string {
-	return fmt.Sprintf("no Kubernetes %s bundle for %s/%s was found in %s; %s",
-		e.Kubernetes, e.OS, e.Arch, e.Dir, remedy.Textf("import one: clusterctl bundle import FILE --key KEY; or build it: %s", buildCommand(e.Dir, e.Kubernetes, e.Arch)))
+func (e *NotBuiltError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *NotBuiltError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("no Kubernetes %s bundle for %s/%s was found in %s",
+		e.Kubernetes, e.OS, e.Arch, e.Dir).With(remedy.Do("import one").Run("clusterctl", "bundle", "import", "FILE", "--key", "KEY").Then("or build it").Run(buildCommand(e.Dir, e.Kubernetes, e.Arch)...))}
 }
 
 // buildCommand makes a bundle, or what is missing or damaged of it.
-func buildCommand(dir, kubernetes, arch string) remedy.Text {
-	return remedy.Command{"clusterctl", "bundle", "build", "--kubernetes", kubernetes, "--arch", arch, "--bundle-dir", dir}.Text()
+func buildCommand(dir, kubernetes, arch string) remedy.Command {
+	return remedy.Command{"clusterctl", "bundle", "build", "--kubernetes", kubernetes, "--arch", arch, "--bundle-dir", dir}
 }
 
 // Open reads the manifest of a bundle; Verify looks at its blobs. A bundle
@@ -80,7 +83,7 @@ func read(s store, name string) (*Bundle, error) {
 	}
 	if err != nil {
 		parts := strings.Split(name, "-") // version, which may have a pre-release suffix, system, architecture
-		return nil, remedy.With(fmt.Errorf("cannot read %s: %w", path, err), "build the bundle again: %s", buildCommand(string(s), strings.Join(parts[:len(parts)-2], "-"), parts[len(parts)-1]))
+		return nil, remedy.With(fmt.Errorf("cannot read %s: %w", path, err), remedy.Do("build the bundle again").Run(buildCommand(string(s), strings.Join(parts[:len(parts)-2], "-"), parts[len(parts)-1])...))
 	}
 	return b, nil
 }
@@ -129,7 +132,7 @@ func (b *Bundle) Artifacts() []Artifact { return slices.Clone(b.Manifest.Artifac
 func (b *Bundle) Path(a Artifact) string { return b.store.blob(a.SHA256) }
 
 // BuildCommand builds again what is missing or damaged of the bundle.
-func (b *Bundle) BuildCommand() remedy.Text {
+func (b *Bundle) BuildCommand() remedy.Command {
 	return buildCommand(string(b.store), b.Kubernetes, b.Arch)
 }
 
@@ -137,7 +140,7 @@ func (b *Bundle) BuildCommand() remedy.Text {
 func (b *Bundle) Open(a Artifact) (io.ReadCloser, error) {
 	f, err := os.Open(b.Path(a))
 	if err != nil {
-		return nil, remedy.With(fmt.Errorf("cannot open artifact %s: %w", a.Name, err), "build the bundle again: %s", b.BuildCommand())
+		return nil, remedy.With(fmt.Errorf("cannot open artifact %s: %w", a.Name, err), remedy.Do("build the bundle again").Run(b.BuildCommand()...))
 	}
 	return f, nil
 }

@@ -112,11 +112,11 @@ func (b *builder) chooseComponent(all release.Release, name, wanted string) erro
 	_, built := b.release.Component(name)
 	switch {
 	case c.Module == release.KubernetesModule:
-		return remedy.Refuse("cannot select a version of %s; %s", name, remedy.Text("select a Kubernetes patch with --kubernetes"))
+		return remedy.With(remedy.Refuse("cannot select a version of %s", name), remedy.Do("select a Kubernetes patch with --kubernetes"))
 	case !slices.Contains(names, name):
 		return remedy.Refuse("unknown component %q: valid components are %s", name, strings.Join(names, ", "))
 	case !built:
-		return remedy.Refuse("the bundle does not contain %s; %s", name, remedy.Textf("add the part that has it: --with %s", c.Part))
+		return remedy.With(remedy.Refuse("the bundle does not contain %s", name), remedy.Do("add the part that has it: --with %s", c.Part))
 	case wanted == Pinned:
 		wanted = c.Version
 	case module.CanonicalVersion(wanted) != wanted:
@@ -153,7 +153,7 @@ func (b *builder) chooseLibrary(all release.Release, path, wanted string) error 
 	if !used {
 		for _, c := range all.Components {
 			if c.Module == path && c.Patchable() {
-				return remedy.Refuse("%s is not a library; %s", path, remedy.Textf("select its patch with --component %s=%s", c.Name, wanted))
+				return remedy.With(remedy.Refuse("%s is not a library", path), remedy.Do("select its patch with --component %s=%s", c.Name, wanted))
 			}
 		}
 		return remedy.Refuse("no component of the bundle has %s as a library of its own", path)

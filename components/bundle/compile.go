@@ -54,7 +54,7 @@ func (t toolchain) inputs(ctx context.Context, a release.Artifact) ([]string, []
 }
 
 func missingLibrary(a release.Artifact, err error) error {
-	return remedy.With(fmt.Errorf("building %s requires a C compiler and %s: %w", a.Name, a.Cgo, err), "install them: apt-get install %s-dev gcc pkg-config", a.Cgo)
+	return remedy.With(fmt.Errorf("building %s requires a C compiler and %s: %w", a.Name, a.Cgo, err), remedy.Do("install them").Run("apt-get", "install", a.Cgo+"-dev", "gcc", "pkg-config"))
 }
 
 // compile builds a from the module in dir into the file out. The result is

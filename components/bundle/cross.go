@@ -29,7 +29,7 @@ func emulator(goos, goarch string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", remedy.With(fmt.Errorf("cannot run %s binaries without %s", goarch, name), "install the emulator: apt-get install qemu-user")
+	return "", remedy.With(fmt.Errorf("cannot run %s binaries without %s", goarch, name), remedy.Do("install the emulator").Run("apt-get", "install", "qemu-user"))
 }
 
 // Runnable returns why this machine cannot run the bundle's binaries, or nil if it can. Verify then skips the version checks.
@@ -67,7 +67,7 @@ func (t toolchain) crossInputs(ctx context.Context, a release.Artifact) ([]strin
 	if failed != nil {
 		packages := fmt.Sprintf("gcc-%s libc6-dev-%s-cross %s-dev:%[2]s pkg-config", strings.ReplaceAll(t.triplet(), "_", "-"), t.goarch, a.Cgo)
 		return nil, nil, remedy.With(fmt.Errorf("building %s requires a C cross-compiler and %s for %s: %w", a.Name, a.Cgo, t.goarch, failed),
-			"install the cross toolchain: dpkg --add-architecture %s && apt-get update && apt-get install %s", t.goarch, strings.Fields(packages))
+			remedy.Do("install the cross toolchain").RunScript("dpkg --add-architecture %s && apt-get update && apt-get install "+packages, t.goarch))
 	}
 	return []string{t.version, cc, compiler, lib, libc}, []library{{a.Cgo, lib}, {"glibc", libc}}, nil
 }

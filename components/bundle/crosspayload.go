@@ -39,7 +39,7 @@ func (t toolchain) payload(ctx context.Context, p release.Payload) (_ payload, e
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return payload{}, remedy.With(fmt.Errorf("cannot download the %s netfilter packages for the bundle: %w: %s", t.goarch, err, lastLines(string(out), 1)),
-			"enable the architecture: dpkg --add-architecture %s && apt-get update", t.goarch)
+			remedy.Do("enable the architecture").RunScript("dpkg --add-architecture %s && apt-get update", t.goarch))
 	}
 	packages, err := packagesIn(ctx, dir)
 	if err != nil {

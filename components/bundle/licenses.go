@@ -33,7 +33,7 @@ func (b *Bundle) readSBOM() (content sbomContent, err error) {
 		return content, err
 	}
 	if sha256Hex(text) != b.SBOM.SHA256 {
-		return content, remedy.With(fmt.Errorf("%s does not match the digest in the bundle's manifest", b.SBOM.Name), "build the bundle again: %s", b.BuildCommand())
+		return content, remedy.With(fmt.Errorf("%s does not match the digest in the bundle's manifest", b.SBOM.Name), remedy.Do("build the bundle again").Run(b.BuildCommand()...))
 	}
 	err = json.Unmarshal(text, &content)
 	return content, err

@@ -57,11 +57,11 @@ type patch struct {
 func (t toolchain) lookUpPatch(ctx context.Context, p patch) (upstream, error) {
 	found, err := t.query(ctx, "list", "-m", "-json", p.module+"@"+p.version)
 	if err != nil {
-		do := remedy.Textf("choose a published patch release, such as %s", p.pinned)
+		do := remedy.Do("choose a published patch release, such as %s", p.pinned)
 		if p.pinned == "" {
-			do = remedy.Textf("to list its versions: go list -m -versions %s", p.module)
+			do = remedy.Do("to list its versions").Run("go", "list", "-m", "-versions", p.module)
 		}
-		return found, fmt.Errorf("the %s version %s does not exist or cannot be downloaded; %s\n%w", p.title, p.version, do, err)
+		return found, remedy.With(fmt.Errorf("the %s version %s does not exist or cannot be downloaded\n%w", p.title, p.version, err), do)
 	}
 	text, err := os.ReadFile(found.GoMod) // go list omits the required Go version if it is too new
 	if err != nil {
@@ -85,7 +85,7 @@ func (t toolchain) checkSumDB(ctx context.Context, p patch) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("the sources of %s %s cannot be verified because Go's checksum database is disabled", p.title, p.version),
-		"enable the database (check GOSUMDB, GONOSUMDB and GOPRIVATE), or use %s %s, whose checksums are built in", p.title, cmp.Or(p.pinned, "as pinned"))
+		remedy.Do("enable the database (check GOSUMDB, GONOSUMDB and GOPRIVATE), or use %s %s, whose checksums are built in", p.title, cmp.Or(p.pinned, "as pinned")))
 }
 
 // retarget returns a copy of a component's recipe that builds c.Version instead of the pinned patch, with the raised libraries.

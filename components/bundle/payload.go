@@ -47,7 +47,7 @@ func readPayload(ctx context.Context, p release.Payload) (payload, error) {
 	files, err := payloadFiles(p, "", runtime.GOARCH)
 	if err != nil {
 		return payload{}, remedy.With(fmt.Errorf("cannot copy nft, iptables and ipset from this machine into the bundle: %w", err),
-			"install their packages: apt-get install %s", p.Packages)
+			remedy.Do("install their packages").Run("apt-get", "install").Args(p.Packages...))
 	}
 	packages, err := packagesOf(ctx, slices.Sorted(maps.Values(files)))
 	if err != nil {

@@ -91,7 +91,7 @@ func checkBuildOS(goos string) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("bundles cannot be built on %s", goos),
-		"build the bundle on Linux and import it on this machine (docs/guides/air-gapped.md)")
+		remedy.Do("build the bundle on Linux and import it on this machine (docs/guides/air-gapped.md)"))
 }
 
 func (b *builder) recipe(c release.Component) string {

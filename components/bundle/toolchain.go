@@ -79,9 +79,9 @@ func (b *builder) keepToolchain(ctx context.Context) {
 	b.tools, b.notes = kept, append(b.notes, "this build keeps the toolchain "+kept.name+" of the earlier bundle")
 }
 
-const (
-	installGo remedy.Text = "install a current Go toolchain from https://go.dev/dl"
-	selectGo  remedy.Text = "set GOTOOLCHAIN to a Go version that is installed or that your module proxy serves"
+var (
+	installGo = remedy.Do("install a current Go toolchain from https://go.dev/dl")
+	selectGo  = remedy.Do("set GOTOOLCHAIN to a Go version that is installed or that your module proxy serves")
 )
 
 // checkGo refuses a toolchain that is older than the go line of a module.
@@ -105,7 +105,7 @@ func (b *builder) toolchainWarnings(ctx context.Context) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s lacks the latest fixes of %s, which upstream uses for Kubernetes %s; %s", have, theirs, c.Version,
-		remedy.Text("to include them, set GOTOOLCHAIN to a newer patch of Go"))}
+		remedy.Do("to include them, set GOTOOLCHAIN to a newer patch of Go"))}
 }
 
 // upstreamGo returns the toolchain in the .go-version file of a component's module.

@@ -21,7 +21,7 @@ const (
 var guardScript = `for f in "$0"/*.wal; do [ ! -e "$f" ] || exec rm -f "$1"; done; [ -e "$1" ] || ` +
 	fmt.Sprintf(`{ echo "fatal: the etcd data is missing from ${0%%/*}; %s" >&2; exit 1; }`, guardAdvice)
 
-const guardAdvice remedy.Text = "mount its disk, or run clusterctl doctor"
+var guardAdvice = remedy.Do("mount its disk, or run clusterctl doctor")
 
 // guard returns the drop-in that keeps a member from starting with an empty data directory. Such a member would create a
 // second cluster, or vote without the writes that it has acknowledged. Adding the drop-in does not restart etcd.

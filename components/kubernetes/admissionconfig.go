@@ -37,11 +37,11 @@ func checkAdmissionPlugin(plugin apiserverv1.AdmissionPluginConfiguration) error
 	check, known := checks[plugin.Name]
 	switch {
 	case plugin.Name == "PodSecurity":
-		return remedy.With(errors.New("clusterctl manages this plugin's configuration"), "set spec.kubernetes.podSecurity and spec.kubernetes.podSecurityExemptions instead")
+		return remedy.With(errors.New("clusterctl manages this plugin's configuration"), remedy.Do("set spec.kubernetes.podSecurity and spec.kubernetes.podSecurityExemptions instead"))
 	case !known:
 		return fmt.Errorf("must be an admission plugin that takes a configuration: %s", strings.Join(slices.Sorted(maps.Keys(checks)), ", "))
 	case plugin.Path != "":
-		return remedy.With(errors.New("path is not supported"), "embed the content of %s under \"configuration\"", plugin.Path)
+		return remedy.With(errors.New("path is not supported"), remedy.Do("embed the content of %s under \"configuration\"", plugin.Path))
 	case plugin.Configuration == nil:
 		return errors.New("configuration is required")
 	}
@@ -60,8 +60,8 @@ func configuredPlugins(n components.Node) ([]apiserverv1.AdmissionPluginConfigur
 	}
 	for _, p := range config.Plugins {
 		if slices.Contains(strings.Split(k.APIServerArgs["disable-admission-plugins"], ","), p.Name) {
-			return nil, remedy.Refuse("%s: spec.kubernetes.admissionConfigPath: configures %s, which is in disable-admission-plugins; %s",
-				n.Spec.Path, p.Name, remedy.Text("remove the plugin from the file or from the flag"))
+			return nil, remedy.With(remedy.Refuse("%s: spec.kubernetes.admissionConfigPath: configures %s, which is in disable-admission-plugins",
+				n.Spec.Path, p.Name), remedy.Do("remove the plugin from the file or from the flag"))
 		}
 	}
 	return config.Plugins, nil

@@ -38,8 +38,8 @@ func checkAuditVersion(n components.Node, path string) error {
 	}
 	for i, rule := range parsed.Rules {
 		if slices.ContainsFunc(rule.Resources, func(r auditv1.GroupResources) bool { return r.Group == "*" }) {
-			return remedy.Refuse("%s: spec.kubernetes.auditPolicyPath: rules[%d] uses the group \"*\", which requires Kubernetes 1.36 or later; %s",
-				n.Spec.Path, i, remedy.Text("list the API groups by name"))
+			return remedy.With(remedy.Refuse("%s: spec.kubernetes.auditPolicyPath: rules[%d] uses the group \"*\", which requires Kubernetes 1.36 or later",
+				n.Spec.Path, i), remedy.Do("list the API groups by name"))
 		}
 	}
 	return nil

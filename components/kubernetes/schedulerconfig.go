@@ -26,19 +26,19 @@ func CheckSchedulerConfig(text []byte) error {
 		return err
 	}
 	if path := config.ClientConnection.Kubeconfig; path != "" && path != schedulerConf {
-		return remedy.With(errors.New("clientConnection.kubeconfig is managed by clusterctl"), "remove the kubeconfig path from the file")
+		return remedy.With(errors.New("clientConnection.kubeconfig is managed by clusterctl"), remedy.Do("remove the kubeconfig path from the file"))
 	}
 	election := config.LeaderElection
 	election.LeaderElect = nil
 	if !ptr.Deref(config.LeaderElection.LeaderElect, true) || election != (componentconfig.LeaderElectionConfiguration{}) {
-		return remedy.With(errors.New("leaderElection is managed by clusterctl"), "remove it from the file, and set any lease durations in spec.kubernetes.schedulerArgs")
+		return remedy.With(errors.New("leaderElection is managed by clusterctl"), remedy.Do("remove it from the file, and set any lease durations in spec.kubernetes.schedulerArgs"))
 	}
 	isDefault := func(p schedulerv1.KubeSchedulerProfile) bool { // Only a single profile gets the default name.
 		return ptr.Deref(p.SchedulerName, "") == corev1.DefaultSchedulerName || p.SchedulerName == nil && len(config.Profiles) == 1
 	}
 	if len(config.Profiles) > 0 && !slices.ContainsFunc(config.Profiles, isDefault) {
 		return remedy.With(errors.New("no profile is named default-scheduler, so cluster DNS and most other pods would never be scheduled"),
-			"add a profile with schedulerName: default-scheduler")
+			remedy.Do("add a profile with schedulerName: default-scheduler"))
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func (s setting) check(values Values) error {
 }
 
 func contradiction(path, reason string) error {
-	return &ValueError{path, fmt.Sprintf("%s; %s", reason, remedy.Text("remove the value from the chart's values and valuesFiles, or change the spec"))}
+	return &ValueError{path, fmt.Sprintf("%s; %s", reason, remedy.Do("remove the value from the chart's values and valuesFiles, or change the spec"))}
 }
 
 // text formats a value as a template would, so that true equals "true".
@@ -226,7 +226,7 @@ func localAPIConflicts(c *spec.Cluster, host, port string) []*ValueError {
 		return nil
 	}
 	return []*ValueError{{"k8sServicePort", fmt.Sprintf("is not the port of the nodes' API load balancer, which is %d; %s", components.BalancerPort,
-		remedy.Text("remove k8sServiceHost and k8sServicePort from the values"))}}
+		remedy.Do("remove k8sServiceHost and k8sServicePort from the values"))}}
 }
 
 // Conflicts returns the values of a preset that its operator or agent rejects together. Earlier releases accepted them.

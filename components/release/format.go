@@ -58,9 +58,9 @@ func (f Format) Check() error {
 	}
 	err := fmt.Errorf("the cluster was modified by a newer release of clusterctl; the cluster uses configuration format version %d, but this release supports only up to version %d", f.Version, NewestFormat)
 	if f.Tool == "" {
-		return remedy.With(err, "upgrade to a release that supports configuration format version %d", f.Version)
+		return remedy.With(err, remedy.Do("upgrade to a release that supports configuration format version %d", f.Version))
 	}
-	return remedy.With(err, "upgrade this binary to version %s or later", f.Tool)
+	return remedy.With(err, remedy.Do("upgrade this binary to version %s or later", f.Tool))
 }
 
 // toolVersion is set by the linker in packaged builds.

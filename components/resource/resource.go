@@ -69,8 +69,8 @@ type Fact struct {
 	NeedsReload bool
 	// Rejected is set for an object that the API server rejects in its desired form. Detail says why.
 	Rejected bool
-	Cause    Cause       // of the rejection
-	Remedy   remedy.Text // for the rejection; may be empty
+	Cause    Cause         // of the rejection
+	Advice   *remedy.Steps // for the rejection or the note; a pointer keeps facts comparable
 	// Note tells the user that a part of the desired object is deliberately not applied.
 	Note string
 	// Data describes what would be destroyed with an obsolete object. Such an object is deleted only with --purge.
@@ -297,4 +297,12 @@ func ModeDigest(mode fs.FileMode, owner string) string {
 		owner = "root:root"
 	}
 	return fmt.Sprintf("%04o %s", mode.Perm(), owner)
+}
+
+// Remedy returns the steps that resolve a rejection or a note. It may be empty.
+func (f Fact) Remedy() remedy.Steps {
+	if f.Advice == nil {
+		return nil
+	}
+	return *f.Advice
 }

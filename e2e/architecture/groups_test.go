@@ -50,7 +50,7 @@ func TestGroupsFormOneOrder(t *testing.T) {
 
 func TestProductHasNoTestSupport(t *testing.T) {
 	for _, p := range list(t) {
-		if fits("e2e*", p.path()) || p.path() == "provision/remedy/remedytest" {
+		if fits("e2e*", p.path()) {
 			continue
 		}
 		for _, imported := range p.Imports {

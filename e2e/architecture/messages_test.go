@@ -17,7 +17,7 @@ var messageFields = map[string][]string{
 	"event.Event": {"Text"}, "plan.Step": {"Why"}, "state.Run": {"Error"}, "status.Rollout": {"Reason"},
 }
 
-// TestMessagesAreNotParsed keeps decisions on typed values. Only output may take a message apart, for its layout.
+// TestMessagesAreNotParsed keeps decisions on typed values.
 func TestMessagesAreNotParsed(t *testing.T) {
 	product := slices.DeleteFunc(list(t), func(p pkg) bool {
 		return !fits("phases*", p.path()) && p.path() != "cmd/internal/cli" || len(p.GoFiles) == 0
@@ -35,7 +35,7 @@ func TestMessagesAreNotParsed(t *testing.T) {
 import ("strings"; "clusterctl/phases/report/finding"; "clusterctl/provision/remedy")
 func f(f finding.Finding) {
 	_ = strings.HasSuffix(f.Message, "failed")
-	_, _, _ = strings.Cut(string(f.Remedy), ": ")
+	_, _, _ = strings.Cut(f.Remedy.String(), ": ")
 	_ = remedy.Split("clusterctl up")
 	_ = strings.HasPrefix(f.Code, "crash-loop/")
 }`
@@ -50,7 +50,7 @@ func parsedMessages(parsed []*ast.File, info *types.Info) (out []token.Pos) {
 		for node := range ast.Preorder(file) {
 			if call, ok := node.(*ast.CallExpr); ok {
 				name := types.ExprString(call.Fun)
-				if slices.Contains([]string{"remedy.Split", "remedy.Clauses", "remedy.Separators"}, name) || searches.MatchString(name) && isMessage(info, call.Args[0]) {
+				if name == "remedy.Split" || searches.MatchString(name) && isMessage(info, call.Args[0]) {
 					out = append(out, call.Pos())
 				}
 			}
@@ -80,21 +80,6 @@ func TestCommandsAreNotFoundByName(t *testing.T) {
 				if len(program.FindAllString(line, 2)) > 1 {
 					t.Errorf("%s lists programs: %s", name, line)
 				}
-			}
-		}
-	}
-}
-
-// TestErrorsDoNotStandWhereCommandsDo requires that a format has no error after a colon, except in its first clause.
-func TestErrorsDoNotStandWhereCommandsDo(t *testing.T) {
-	misplaced := regexp.MustCompile(`(Errorf|Sprintf|Warnf|Notef|Refuse)\("[^"]*; [^"(\\]*: %[vw]`)
-	for _, p := range list(t) {
-		if fits("e2e*", p.path()) {
-			continue
-		}
-		for name, source := range sourcesOf(t, p) {
-			for _, format := range misplaced.FindAllString(source, -1) {
-				t.Errorf("%s: the output would show the error as a command: %s", name, format)
 			}
 		}
 	}

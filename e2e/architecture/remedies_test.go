@@ -9,15 +9,15 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/provision/remedy/remedytest"
+	"clusterctl/e2e/remedytest"
 	"clusterctl/provision/spec"
 )
 
 // TestAdviceIsARemedy: what people are told to do has a type of its own, by which it can be found.
 func TestAdviceIsARemedy(t *testing.T) {
-	_, plain := remedytest.Texts(t, ".")
+	plain := remedytest.Collect(t, ".").Plain
 	for _, text := range slices.Sorted(maps.Keys(plain)) {
-		t.Errorf("%v: advice is a remedy.Text: %q", plain[text], text)
+		t.Errorf("%v: advice belongs in remedy.Steps: %q", plain[text], text)
 	}
 }
 
@@ -34,7 +34,7 @@ func TestRemediesNameWhatThereIs(t *testing.T) {
 	field, name, target := regexp.MustCompile(`\bspec(\.[a-zA-Z0-9]+)+`), regexp.MustCompile(`(?:^|[^\\\w])([a-z]+[A-Z]\w+)`), regexp.MustCompile(`\bmake ([a-z-]+)$`)
 	check, page := regexp.MustCompile(`ignorePreflight: \[([a-z-]+)`), regexp.MustCompile(`\bdocs/[a-z/-]+\.md\b`)
 	foreign := []string{"storedVersions", "automountServiceAccountToken", "securityContext", "runAsUser", "runAsNonRoot", "schedulerName", "caBundle", "hostPath", "startsWith", "vApp", "cronJob"} // of Kubernetes, vSphere and Cilium
-	said, _ := remedytest.Texts(t, ".")
+	said := remedytest.Collect(t, ".").Texts
 	for text := range said {
 		for _, f := range field.FindAllString(text, -1) {
 			file := strings.ReplaceAll(f, ".", ": {") + ": null" + strings.Repeat("}", strings.Count(f, "."))

@@ -34,7 +34,7 @@ func (s Store) OnHosts(ctx context.Context, e *access.Clients) []Kept {
 	})
 	for i, err := range failures {
 		if err != nil {
-			warn(s.State, fmt.Sprintf("cannot list the backups on %s (%s)", hosts[i].Name, remedy.Headline(err.Error())))
+			warn(s.State, fmt.Sprintf("cannot list the backups on %s (%s)", hosts[i].Name, remedy.Headline(err)))
 		}
 	}
 	all, seen := slices.Concat(found...), false

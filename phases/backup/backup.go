@@ -101,7 +101,7 @@ func sources(ctx context.Context, e *access.Clients, to event.Sink) []string {
 	list, _ := e.Etcd().List(ctx, access.EtcdPatience)
 	d := e.CompareEtcd(ctx, list)
 	warn := func(text string) {
-		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "backup", Text: fmt.Sprintf("%s; %s", text, remedy.Textf("to find the repair: clusterctl doctor %s", e.Cluster.Spec.Path))})
+		to.Emit(event.About(event.Warning, "backup", remedy.Problemf("%s", text).With(remedy.Do("to find the repair").Run("clusterctl", "doctor", e.Cluster.Spec.Path))))
 	}
 	if len(d.Suspects) > 0 && len(d.Majority) == 0 {
 		warn("the snapshot may have corrupt data, because these etcd members differ and none has a majority: " + strings.Join(d.Suspects, ", "))

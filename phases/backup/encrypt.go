@@ -50,7 +50,7 @@ func downloadEncrypted(from Copies, name, path string, dir *state.Dir) error {
 	}
 	err = fmt.Errorf("cannot decrypt %s%s: %w", from, name, err)
 	if _, locked := errors.AsType[*state.SealedError](err); locked {
-		return remedy.With(err, "set CLUSTERCTL_AGE_IDENTITY to an age private key whose public key was in spec.state.ageRecipients when the backup was taken")
+		return remedy.With(err, remedy.Do("set CLUSTERCTL_AGE_IDENTITY to an age private key whose public key was in spec.state.ageRecipients when the backup was taken"))
 	}
 	return err
 }

@@ -63,8 +63,7 @@ func (s Store) findKeys(k Kept, needed samples, stored *pki.Secrets) (keys []pki
 }
 
 func (s Store) undecryptable(path, why string) error {
-	return remedy.Refuse("Secrets in %s cannot be read: %s; %s", path, why, remedy.Textf(
-		"use a copy of the cluster state from the time of the backup, or choose another backup: clusterctl etcd backups %s", s.Spec.Path))
+	return remedy.With(remedy.Refuse("Secrets in %s cannot be read: %s", path, why), remedy.Do("use a copy of the cluster state from the time of the backup, or choose another backup").Run("clusterctl", "etcd", "backups", s.Spec.Path))
 }
 
 // describeOutdated returns a note if a backup was taken with newer CAs or token keys than the state has. newer may be nil.
@@ -84,7 +83,7 @@ func describeOutdated(stored *pki.Secrets, newer *Record) []string {
 		what = titles(slices.Compact(lacks))
 	}
 	return []string{fmt.Sprintf("the cluster state is older than the backup, so a restore on new hosts would return to the previous %s; %s", what,
-		remedy.Text("to keep the newer keys, use the current state, or move this one away so that the backup's is used"))}
+		remedy.Do("to keep the newer keys, use the current state, or move this one away so that the backup's is used"))}
 }
 
 // sharedFingerprints returns those of the CAs and the service account keys.

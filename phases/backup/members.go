@@ -78,7 +78,7 @@ func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, deleted
 		case !stays && ctx.Err() == nil:
 			skip(member.Name, fmt.Errorf("has left the spec and cannot be read (%w)", err))
 		case host.IsTransport(err):
-			return "", remedy.With(fmt.Errorf("cannot read the etcd database of %s: %w", member.Name, err), "start the host; if it is permanently lost, remove it from the spec or delete its machine")
+			return "", remedy.With(fmt.Errorf("cannot read the etcd database of %s: %w", member.Name, err), remedy.Do("start the host").Then("if it is permanently lost, remove it from the spec or delete its machine"))
 		default:
 			return "", fmt.Errorf("cannot read the etcd database of %s: %w", member.Name, err)
 		}
@@ -168,7 +168,7 @@ func copyDatabase(ctx context.Context, h host.Host, to io.Writer) error {
 		return errNoDatabase
 	}
 	if exited && exit.Code == codeChanging {
-		return remedy.Refuse("etcd is still writing to the database; %s", remedy.Text("use a snapshot instead; only to restore from the members, stop etcd.service on all of them first"))
+		return remedy.With(remedy.Refuse("etcd is still writing to the database"), remedy.Do("use a snapshot instead").Then("only to restore from the members, stop etcd.service on all of them first"))
 	}
 	if err == nil {
 		_, err = to.Write(sum.Sum(nil))

@@ -41,7 +41,7 @@ func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (t
 			member = members[0].Name
 		}
 		return newest, append(judgeOffSite(newest, now, s.Spec.BackupEvery(), err,
-			remedy.Textf("check the upload log: clusterctl ssh %s %s --root -- journalctl --unit etcd-backup", s.Spec.Path, member)), s.judgeContent(in, list, keys)...)
+			remedy.Do("check the upload log").Run("clusterctl", "ssh", s.Spec.Path, member, "--root", "--", "journalctl", "--unit", "etcd-backup")), s.judgeContent(in, list, keys)...)
 	}
 	var newest time.Time
 	ranked, err := list()
@@ -55,7 +55,7 @@ func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (t
 		err = in.skipped[0].Unreadable
 	}
 	return newest, append(judgeOffSite(newest, now, manualInterval, err,
-		remedy.Textf("for automatic uploads, add bucket credentials to spec.etcd.backupUpload; or run this command daily: clusterctl etcd backup %s", s.Spec.Path)), missingKeys...)
+		remedy.Do("for automatic uploads, add bucket credentials to spec.etcd.backupUpload").Then("or run this command daily").Run("clusterctl", "etcd", "backup", s.Spec.Path)), missingKeys...)
 }
 
 // judgeContent reports a damaged snapshot or missing keys. The callers report a bucket that cannot be read.
@@ -70,7 +70,7 @@ func (s Store) judgeContent(in *search, list func() ([]Kept, error), keys *pki.S
 
 func (s Store) damaged(err error) []finding.Finding {
 	return []finding.Finding{{Check: OffSiteCheck, Severity: finding.SeverityError, Message: err.Error(),
-		Remedy: remedy.Textf("upload a new backup: clusterctl etcd backup %s", s.Spec.Path)}}
+		Remedy: remedy.Do("upload a new backup").Run("clusterctl", "etcd", "backup", s.Spec.Path)}}
 }
 
 // judgeKeys reports if the backups in the bucket could not be restored after a loss of the state directory.
@@ -97,10 +97,10 @@ func (s Store) judgeKeys(in *search, list func() ([]Kept, error), keys *pki.Secr
 	f := finding.Finding{
 		Check: OffSiteCheck, Severity: finding.SeverityError,
 		Message: "the backup bucket has no copy of the cluster's current keys, which a restore needs if the state is lost",
-		Remedy:  remedy.Textf("upload a backup that includes the keys: clusterctl etcd backup %s", s.Spec.Path),
+		Remedy:  remedy.Do("upload a backup that includes the keys").Run("clusterctl", "etcd", "backup", s.Spec.Path),
 	}
 	if err != nil {
-		f.Severity, f.Message, f.Remedy = finding.SeverityWarning, fmt.Sprintf("cannot check whether the backup bucket has the cluster's current keys: %v", err), ""
+		f.Severity, f.Message, f.Remedy = finding.SeverityWarning, fmt.Sprintf("cannot check whether the backup bucket has the cluster's current keys: %v", err), nil
 	}
 	return []finding.Finding{f}
 }
@@ -110,13 +110,13 @@ func overdue(newest, now time.Time, interval time.Duration) bool {
 	return now.Sub(newest) > 2*interval+time.Minute
 }
 
-func judgeOffSite(newest, now time.Time, interval time.Duration, err error, do remedy.Text) []finding.Finding {
+func judgeOffSite(newest, now time.Time, interval time.Duration, err error, do remedy.Steps) []finding.Finding {
 	f := finding.Finding{Check: "offsite-backup", Severity: finding.SeverityError, Remedy: do}
 	switch {
 	case !overdue(newest, now, interval):
 		return nil
 	case err != nil:
-		f.Message, f.Remedy = fmt.Sprintf("cannot determine the newest off-site backup: %v", err), ""
+		f.Message, f.Remedy = fmt.Sprintf("cannot determine the newest off-site backup: %v", err), nil
 	case newest.IsZero():
 		f.Message = "no backup has been uploaded to spec.etcd.backupBucket yet"
 	default:

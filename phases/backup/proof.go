@@ -14,6 +14,7 @@ import (
 	"clusterctl/components/etcd"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 )
 
 // Proof is what a throw-away etcd held that began with a backup.
@@ -22,8 +23,8 @@ type Proof struct {
 	Revision      int64
 	Keys, Secrets int
 	Took          time.Duration
-	File          string   // the snapshot on the host
-	Notes         []string // where its keys come from, and what could not be checked
+	File          string          // the snapshot on the host
+	Notes         remedy.Problems // where its keys come from, and what could not be checked
 }
 
 // receive has $2 bytes from standard input proven by the script $1, and leaves no file behind. It takes none where the

@@ -24,9 +24,12 @@ const hostTimeout = 15 * time.Second
 // OutdatedError says that a snapshot was saved, but not all the keys that its restore needs.
 type OutdatedError struct{ Missing string }
 
-func (e *OutdatedError) Error() string {
-	return fmt.Sprintf("the cluster state is outdated, so the backup lacks the %s; %s", e.Missing,
-		remedy.Text("take another backup with the current state; if there is none, update this one from the hosts: clusterctl state recover SPEC"))
+func (e *OutdatedError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *OutdatedError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("the cluster state is outdated, so the backup lacks the %s", e.Missing).
+		With(remedy.Do("take another backup with the current state").Then("if there is none, update this one from the hosts").Run("clusterctl", "state", "recover", "SPEC"))}
 }
 
 // ExitCode is that of any command that finds the state outdated.

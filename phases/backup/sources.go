@@ -112,7 +112,7 @@ func (s Sources) Unread() string {
 	var parts []string
 	for _, source := range s {
 		if source.Unread != nil {
-			parts = append(parts, fmt.Sprintf("%s (%s)", source.Name, remedy.Headline(source.Unread.Error())))
+			parts = append(parts, fmt.Sprintf("%s (%s)", source.Name, remedy.Headline(source.Unread)))
 		}
 	}
 	if len(parts) == 0 {
@@ -122,12 +122,12 @@ func (s Sources) Unread() string {
 }
 
 // Newer is NewerThan with the command that restores that source.
-func (s Sources) Newer(specPath, from string, chosen Kept) string {
+func (s Sources) Newer(specPath, from string, chosen Kept) remedy.Problems {
 	newer := s.NewerThan(from, chosen)
 	if newer == "" {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s; %s", newer, remedy.Textf("to keep that data: %s", cluster.RestoreCommand(specPath, s.From())))
+	return remedy.Problems{{Cause: newer, Steps: remedy.Do("to keep that data").Run(cluster.RestoreCommand(specPath, s.From())...)}}
 }
 
 // NewerThan describes the first source if it has newer data than the backup that --from has selected. Otherwise, it is empty.

@@ -43,7 +43,7 @@ func TestRestoreNamesANewerSource(t *testing.T) {
 		852: "",
 	} {
 		chosen := Kept{Record: &Record{Snapshot: etcdapi.Snapshot{ClusterID: "b", Revision: revision}}}
-		if got := sources.Newer("dev.yaml", "cp-3:latest", chosen); got != want {
+		if got := sources.Newer("dev.yaml", "cp-3:latest", chosen).Error(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -117,7 +117,7 @@ func (s Store) Locate(from string) (string, error) {
 	case !strings.HasPrefix(from, s3):
 		return from, spec.CheckRegular(from)
 	case s.Copies == nil:
-		return "", remedy.Refuse("--from %s: no backup bucket is configured; %s", from, remedy.Text("set spec.etcd.backupBucket"))
+		return "", remedy.With(remedy.Refuse("--from %s: no backup bucket is configured", from), remedy.Do("set spec.etcd.backupBucket"))
 	case from == s3+Latest:
 		var err error
 		if from, err = s.newest(s.Copies.String(), s.rankCopies); err != nil {
@@ -126,7 +126,7 @@ func (s Store) Locate(from string) (string, error) {
 	}
 	name, ours := strings.CutPrefix(from, s.Copies.String())
 	if !ours {
-		return "", remedy.Refuse("--from %s: the path is outside the configured backup location %s; %s", from, s.Copies, remedy.Textf("list the available backups: clusterctl etcd backups %s", s.Spec.Path))
+		return "", remedy.With(remedy.Refuse("--from %s: the path is outside the configured backup location %s", from, s.Copies), remedy.Do("list the available backups").Run("clusterctl", "etcd", "backups", s.Spec.Path))
 	}
 	return BringBack(s.Copies, name, s.State)
 }
@@ -147,7 +147,7 @@ func (s Store) newest(place string, rank func(owner) ([]Kept, error)) (string, e
 		return "", err
 	}
 	if len(ranked) == 0 {
-		return "", &NoneError{remedy.Refuse("there is no backup of this cluster in %s; %s", place, remedy.Text("specify a snapshot file: --from FILE"))}
+		return "", &NoneError{remedy.With(remedy.Refuse("there is no backup of this cluster in %s", place), remedy.Do("specify a snapshot file: --from FILE"))}
 	}
 	warn(s.State, passedOver(ranked))
 	return ranked[0].Path, nil
@@ -199,7 +199,7 @@ func (s Store) withPackedState(from string, use func(sealed []byte) error) error
 		err = use(sealed)
 	}
 	if _, locked := errors.AsType[*state.SealedError](err); locked {
-		return remedy.With(fmt.Errorf("cannot open %s, the cluster state that was saved with the backup: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients")
+		return remedy.With(fmt.Errorf("cannot open %s, the cluster state that was saved with the backup: %w", from+state.PackedSuffix, err), remedy.Do("set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients"))
 	}
 	return err
 }

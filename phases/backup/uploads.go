@@ -50,7 +50,7 @@ func (s Store) ProveUpload(ctx context.Context, e *access.Clients, now time.Time
 	}
 	for _, name := range due {
 		if _, err := run(name, uploadScript, "upload"); err != nil {
-			return remedy.With(fmt.Errorf("%s cannot upload a backup: %w", name, err), "check spec.etcd.backupBucket and the credentials in spec.etcd.backupUpload")
+			return remedy.With(fmt.Errorf("%s cannot upload a backup: %w", name, err), remedy.Do("check spec.etcd.backupBucket and the credentials in spec.etcd.backupUpload"))
 		}
 	}
 	return err
@@ -109,7 +109,7 @@ func (s Store) SaveKeysBesideNewest() error {
 		return err
 	}
 	if sealed == nil {
-		return remedy.With(errors.New("the spec has no recipients to encrypt the keys for"), "set spec.state.ageRecipients")
+		return remedy.With(errors.New("the spec has no recipients to encrypt the keys for"), remedy.Do("set spec.state.ageRecipients"))
 	}
 	dir, err := os.MkdirTemp("", "clusterctl-keys-")
 	if err != nil {

@@ -29,11 +29,10 @@ func (s Store) Verify(k Kept, bare bool) (*cluster.Backup, error) {
 		if bare {
 			return &cluster.Backup{Path: k.Path, SHA256: sha, Size: size, Open: open, Begun: time.Now(), Bare: true}, nil
 		}
-		return nil, remedy.Refuse("%s is not a valid etcd snapshot: %v; %s", k.Path, err, remedy.Textf(
-			"if the file is a copy of a member's database, restore it as follows: clusterctl etcd restore %s --from %s --database", s.Spec.Path, remedy.Word(k.Path)))
+		return nil, remedy.With(remedy.Refuse("%s is not a valid etcd snapshot: %v", k.Path, err), remedy.Do("if the file is a copy of a member's database, restore it as follows").Run("clusterctl", "etcd", "restore", s.Spec.Path, "--from", k.Path, "--database"))
 	}
 	if err != nil {
-		return nil, remedy.With(remedy.Refuse("%s is not a valid etcd snapshot: %v", k.Path, err), "list the available backups: clusterctl etcd backups %s", s.Spec.Path)
+		return nil, remedy.With(remedy.Refuse("%s is not a valid etcd snapshot: %v", k.Path, err), remedy.Do("list the available backups").Run("clusterctl", "etcd", "backups", s.Spec.Path))
 	}
 	return &cluster.Backup{Path: k.Path, SHA256: sha, Size: size, Open: open, Begun: time.Now()}, nil
 }
@@ -42,7 +41,7 @@ func (s Store) Verify(k Kept, bare bool) (*cluster.Backup, error) {
 func (s Store) VerifyToOpen(k Kept, bare bool) error {
 	b, err := s.Verify(k, true)
 	if err == nil && b.Bare && !bare {
-		return remedy.Refuse("%s is not a valid etcd snapshot: %v; %s", k.Path, etcdapi.ErrBare, remedy.Text("to open a raw database file, add --database"))
+		return remedy.With(remedy.Refuse("%s is not a valid etcd snapshot: %v", k.Path, etcdapi.ErrBare), remedy.Do("to open a raw database file, add --database"))
 	}
 	return err
 }
@@ -97,8 +96,9 @@ func describeAge(r *Record, lastWrite, now time.Time) string {
 
 func (s Store) sameCluster(path string, r *Record, stored *pki.Secrets) error {
 	if r.ClusterUID != stored.ClusterUID() {
-		return remedy.Refuse("%s is a backup of a different cluster; the backup is from cluster %s with uid %s; your cluster has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
-			remedy.Textf("to restore this backup, use the spec and state of the cluster that it came from; or choose another backup: clusterctl etcd backups %s", s.Spec.Path))
+		return remedy.With(remedy.Refuse("%s is a backup of a different cluster; the backup is from cluster %s with uid %s; your cluster has uid %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID()),
+			remedy.Do("to restore this backup, use the spec and state of the cluster that it came from").
+				Then("or choose another backup").Run("clusterctl", "etcd", "backups", s.Spec.Path))
 	}
 	return nil
 }
@@ -110,8 +110,8 @@ func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {
-		return remedy.Refuse("%s was written by Kubernetes %s; the spec sets %s, which is older and might not be able to read it; %s", path, r.Kubernetes,
-			s.Spec.Spec.Kubernetes.Version, remedy.Textf("set spec.kubernetes.version to %s before restoring", r.Kubernetes))
+		return remedy.With(remedy.Refuse("%s was written by Kubernetes %s; the spec sets %s, which is older and might not be able to read it", path, r.Kubernetes,
+			s.Spec.Spec.Kubernetes.Version), remedy.Do("set spec.kubernetes.version to %s before restoring", r.Kubernetes))
 	}
 	return nil
 }

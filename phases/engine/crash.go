@@ -79,5 +79,5 @@ func Restless(starts map[string]observe.Start) error {
 
 func crashLoop(unit string, restarts int) error {
 	return remedy.With(fmt.Errorf("%s is in a crash loop: systemd has restarted it %d times", strings.TrimSuffix(unit, ".service"), restarts),
-		"read the log on the host: journalctl -u %s", unit)
+		remedy.Do("read the log on the host").Run("journalctl", "-u", unit))
 }

@@ -20,12 +20,12 @@ type Deadline struct {
 // Check returns an error if the deadline has passed. next names what the run would have started.
 func (d Deadline) Check(next string) error {
 	if d.Pause != nil && d.Pause.Load() {
-		return remedy.With(&DeadlineError{Next: next, Paused: true}, "run the same command again to continue")
+		return remedy.With(&DeadlineError{Next: next, Paused: true}, remedy.Do("run the same command again to continue"))
 	}
 	if d.IsZero() || time.Now().Before(d.Time) {
 		return nil
 	}
-	return remedy.With(&DeadlineError{At: d.Time, Next: next}, "run the same command with a later deadline to continue")
+	return remedy.With(&DeadlineError{At: d.Time, Next: next}, remedy.Do("run the same command with a later deadline to continue"))
 }
 
 // DeadlineError says that a run has work left at its deadline.

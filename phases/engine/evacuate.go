@@ -154,8 +154,7 @@ func (e *Env) removeNode(ctx context.Context, name string, id types.UID, phase s
 		},
 	}}, phase, to)
 	if _, held := errors.AsType[*kube.HeldError](err); held {
-		return remedy.With(err, `if no controller will remove the node's finalizers, remove them manually: clusterctl kubectl %s -- patch node %s --type=merge -p '{"metadata":{"finalizers":null}}'`,
-			e.Cluster.Spec.Path, name)
+		return remedy.With(err, remedy.Do("if no controller will remove the node's finalizers, remove them manually").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "patch", "node", name, "--type=merge", "-p", "{\"metadata\":{\"finalizers\":null}}"))
 	}
 	return err
 }
@@ -192,19 +191,19 @@ func (e *Env) volumesAdvice(name string, err error) error {
 	if len(orphans) > 0 {
 		return &remedy.Error{Err: err, Remedy: Disown(e.Cluster.Spec.Path, orphans)}
 	}
-	return remedy.With(err, "if the machine is permanently shut down, taint the node: clusterctl kubectl "+
-		"%s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute; then run \"up\" again", e.Cluster.Spec.Path, name)
+	return remedy.With(err, remedy.Do("if the machine is permanently shut down, taint the node").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "taint", "node", name, "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute").
+		Then("then run \"up\" again"))
 }
 
 // Disown is what helps with volumes that no driver will detach; spec is the path of the cluster's. A record that Kubernetes
 // has not asked to go yet outlives its finalizers.
-func Disown(spec string, orphans []kube.Attachment) remedy.Text {
+func Disown(spec string, orphans []kube.Attachment) remedy.Steps {
 	names := make([]string, len(orphans))
 	for i, a := range orphans {
 		names[i] = a.Name
 	}
-	return remedy.Textf("if the CSI driver was permanently removed, delete the VolumeAttachment manually: clusterctl kubectl %[1]s -- patch volumeattachment %[2]s --type=merge -p "+
-		`'{"metadata":{"finalizers":null}}'; then: clusterctl kubectl %[1]s -- delete volumeattachment %[2]s --ignore-not-found`, spec, names)
+	return remedy.Do("if the CSI driver was permanently removed, delete the VolumeAttachment manually").Run("clusterctl", "kubectl", spec, "--", "patch", "volumeattachment").Args(names...).Args("--type=merge", "-p", "{\"metadata\":{\"finalizers\":null}}").
+		Then("then").Run("clusterctl", "kubectl", spec, "--", "delete", "volumeattachment").Args(names...).Args("--ignore-not-found")
 }
 
 // attachedError names the volumes that are attached to a node.
@@ -238,19 +237,24 @@ func remedied(err error, policy, others string) error {
 	err = fmt.Errorf("%w; node %s stays cordoned", err, stuck.Node)
 	switch {
 	case stuck.Has(drain.Excluded):
-		return remedy.With(err, "make room for a second pod, and run the same command again; to accept the outage, add downtime to --allow; for a saved plan, give the Deployment the strategy Recreate and plan again")
+		return remedy.With(err, remedy.Do("make room for a second pod, and run the same command again").
+			Then("to accept the outage, add downtime to --allow").
+			Then("for a saved plan, give the Deployment the strategy Recreate and plan again"))
 	case stuck.Has(drain.Unreplaced):
-		return remedy.With(err, "fix the Deployment, or give it the strategy Recreate if it cannot run two pods; then run the same command again; to evict its pod anyway, add --skip-check workloads")
+		return remedy.With(err, remedy.Do("fix the Deployment, or give it the strategy Recreate if it cannot run two pods").
+			Then("then run the same command again").
+			Then("to evict its pod anyway, add --skip-check workloads"))
 	case stuck.Has(drain.Finalizer):
-		return remedy.With(err, "restore the controller that owns the finalizer, or remove the finalizer from the pod; then run the same command again")
+		return remedy.With(err, remedy.Do("restore the controller that owns the finalizer, or remove the finalizer from the pod").Then("then run the same command again"))
 	case stuck.Has(drain.Shutdown):
-		return remedy.With(err, "check the kubelet's log on the node for a container that does not stop or a volume that does not unmount; then run the same command again")
+		return remedy.With(err, remedy.Do("check the kubelet's log on the node for a container that does not stop or a volume that does not unmount").Then("then run the same command again"))
 	case stuck.Has(drain.Admission) && (stuck.Has(drain.Protected) || stuck.Has(drain.Overlapping)):
-		return remedy.With(err, "make the admission webhook or policy allow the eviction and relax the PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
+		return remedy.With(err, remedy.Do("make the admission webhook or policy allow the eviction and relax the PodDisruptionBudgets, then run the same command again").
+			Then("or set spec.upgradePolicy.stuckBudget to %s", others))
 	case stuck.Has(drain.Admission):
-		return remedy.With(err, "make the admission webhook or policy allow the eviction, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
+		return remedy.With(err, remedy.Do("make the admission webhook or policy allow the eviction, then run the same command again").Then("or set spec.upgradePolicy.stuckBudget to %s", others))
 	}
-	return remedy.With(err, "move the blocking pods or relax their PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
+	return remedy.With(err, remedy.Do("move the blocking pods or relax their PodDisruptionBudgets, then run the same command again").Then("or set spec.upgradePolicy.stuckBudget to %s", others))
 }
 
 // vacate takes the cluster off a host, and to is told of the files beside its own that stay. A host that left, and that
@@ -270,7 +274,7 @@ func (e *Env) vacate(ctx context.Context, h host.Host, v resource.Vacant, phase 
 		warn(path+" was kept: this cluster did not install it", nil)
 	}
 	if h, _ := e.Cluster.Known().Get(v.Host); err == nil && !v.Reinstall && e.Cluster.Spec.Spec.Provider.SSH != nil && h.Role != inventory.Etcd && !e.Cluster.Network().Brought() {
-		warn("the CNI may have left eBPF programs, IP sets or routing rules in the kernel; "+string(remedy.Text("reboot the host before you reuse it")), nil)
+		warn("the CNI may have left eBPF programs, IP sets or routing rules in the kernel; "+remedy.Do("reboot the host before you reuse it").String(), nil)
 	}
 	if _, named := e.Cluster.Inventory.Get(v.Host); !named && errors.Is(err, apply.ErrOther) {
 		return nil

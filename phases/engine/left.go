@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -11,6 +10,7 @@ import (
 	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/model/plan"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
@@ -35,7 +35,7 @@ func (e *Env) SkipHost(name string, err error) bool {
 	if !e.isLost(name, err) && !(stuck && e.Cluster.Spec.Spec.UpgradePolicy.StuckBudget == string(drain.Skip)) {
 		return false
 	}
-	e.without(name, fmt.Errorf("%s was skipped: %w", name, err))
+	e.without(name, finding.Skip(name, err))
 	return true
 }
 

@@ -66,5 +66,5 @@ func (e *Env) admitEmptyMember(ctx context.Context, name string, steps []plan.St
 		return nil
 	}
 	return remedy.With(fmt.Errorf("%s: cannot start etcd without data in %s: %w", name, components.EtcdMemberDir, cmp.Or(err, errors.New("the host is not a new member"))),
-		"to find the repair: clusterctl doctor %s", e.Cluster.Spec.Path)
+		remedy.Do("to find the repair").Run("clusterctl", "doctor", e.Cluster.Spec.Path))
 }

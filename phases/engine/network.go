@@ -199,12 +199,12 @@ func (n *networkChange) rollBack(ctx context.Context, cause error) error {
 	if err != nil {
 		return fmt.Errorf("the change of the pod network failed, and its rollback did not restore the network\n%w", errors.Join(cause, err))
 	}
-	fix := remedy.Text("correct the CNI's settings, or revert them in the spec")
+	fix := remedy.Do("correct the CNI's settings, or revert them in the spec")
 	if !n.pods.Together && errors.As(cause, new(*health.Error)) {
-		fix = "correct the CNI's settings; if the change works only when all nodes have it, set spec.network.rollout to allNodes"
+		fix = remedy.Do("correct the CNI's settings").Then("if the change works only when all nodes have it, set spec.network.rollout to allNodes")
 	}
 	return remedy.With(fmt.Errorf("the change of the pod network failed and was rolled back; it had reached %d of %d nodes, which work as before\noriginal error: %w",
-		len(reached), len(n.pods.Nodes), cause), "%s", fix)
+		len(reached), len(n.pods.Nodes), cause), fix)
 }
 
 func (n *networkChange) retest(ctx context.Context, h inventory.Host, before state.HostReboot) error {

@@ -14,7 +14,7 @@ func (e *Env) ExplainRegistration(name string) func(context.Context) string {
 		if n, err := e.Node(ctx, name); err != nil || n.Spec.PodCIDR != "" {
 			return e.LastLines(name, "kubelet")(ctx)
 		}
-		lines := []string{string(remedy.Text("if the hosts are slow, raise spec.host.timeoutScale"))}
+		lines := []string{remedy.Do("if the hosts are slow, raise spec.host.timeoutScale").String()}
 		for _, h := range e.Cluster.Planes() {
 			lines = append(lines, e.LastLines(h.Name, "kube-controller-manager")(ctx))
 		}

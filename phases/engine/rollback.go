@@ -99,7 +99,7 @@ func (p *procedure) rollBack(ctx context.Context, cause error) error {
 		again := *p
 		again.Titles, again.Progress.Boot = nil, ""
 		if err = again.test(ctx); repeats(cause, err) {
-			err = remedy.With(fmt.Errorf("%s was rolled back, but the problem remains", name), "find the cause: clusterctl doctor %s", p.Cluster.Spec.Path)
+			err = remedy.With(fmt.Errorf("%s was rolled back, but the problem remains", name), remedy.Do("find the cause").Run("clusterctl", "doctor", p.Cluster.Spec.Path))
 		} else if err != nil {
 			err = fmt.Errorf("%s was rolled back, but is still unhealthy; %w", name, err)
 		}

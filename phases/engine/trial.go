@@ -36,8 +36,8 @@ func renew(ctx context.Context, h host.Host) (stop func()) {
 }
 
 // RollbackLog tells where a host has logged its rollback. spec is the path of the spec.
-func RollbackLog(spec, name string) remedy.Text {
-	return remedy.Textf("read the log of the rollback: clusterctl ssh %s %s --root -- journalctl --unit clusterctl-trial", spec, name)
+func RollbackLog(spec, name string) remedy.Steps {
+	return remedy.Do("read the log of the rollback").Run("clusterctl", "ssh", spec, name, "--root", "--", "journalctl", "--unit", "clusterctl-trial")
 }
 
 // awaitRollback asks a host to roll back. If the change has locked clusterctl out, it waits for the host's timer.

@@ -35,7 +35,7 @@ func Refuses(w kube.Webhook) string {
 
 // Revive is what helps against it.
 func Revive(c *cluster.Model, w kube.Webhook) *remedy.Repair {
-	return remedy.Kubectl(remedy.Textf("make the backend (%s) available again, or temporarily delete the webhook configuration", w.Server),
+	return remedy.Kubectl(remedy.Do("make the backend (%s) available again, or temporarily delete the webhook configuration", w.Server),
 		c.Spec.Path, "delete", strings.ToLower(w.Kind), w.Configuration)
 }
 

@@ -143,7 +143,7 @@ func TestFullEtcdIsReportedWithItsRepair(t *testing.T) {
 	}
 	found, err := troubleshoot.Doctor(t.Context(), o)
 	if err != nil || !slices.ContainsFunc(found.Findings, func(f finding.Finding) bool {
-		return f.Host == workflowtest.CP && strings.Contains(f.Message, "alarm:NOSPACE") && string(f.Remedy) == free
+		return f.Host == workflowtest.CP && strings.Contains(f.Message, "alarm:NOSPACE") && f.Remedy.String() == free
 	}) {
 		t.Errorf("doctor: %v, %v", found.Findings, err)
 	}
@@ -165,7 +165,7 @@ func TestHalfRestoredEtcdExplainsAFailedBackup(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	found, err := troubleshoot.Doctor(t.Context(), o)
-	if err != nil || found.Verdict() == nil || slices.ContainsFunc(found.Findings, func(f finding.Finding) bool { return strings.Contains(string(f.Remedy), "clusterctl up") }) {
+	if err != nil || found.Verdict() == nil || slices.ContainsFunc(found.Findings, func(f finding.Finding) bool { return strings.Contains(f.Remedy.String(), "clusterctl up") }) {
 		t.Errorf("findings %v, error %v", found.Findings, err)
 	}
 }

@@ -233,8 +233,7 @@ func (p *Provider) learn(
 	address := knownhosts.Normalize(net.JoinHostPort(h.SSH.Address, strconv.Itoa(h.SSH.Port)))
 	if err != nil {
 		return remedy.With(fmt.Errorf("cannot verify the SSH host key of %s; the server presented %s; %w", h.Name, describe(key), err),
-			"if the machine's console shows the fingerprint %s, trust the key: echo %s >>%s",
-			ssh.FingerprintSHA256(key), hostKeyLine(address, key, id), p.knownHostsPath())
+			remedy.Do("if the machine's console shows the fingerprint %s, trust the key", ssh.FingerprintSHA256(key)).RunScript("echo %s >>%s", hostKeyLine(address, key, id), p.knownHostsPath()))
 	}
 	p.opts.Log.Debug("host key learned", "host", h.Name, "key", ssh.FingerprintSHA256(key))
 	return keys.add(address, key, id, p.writeKnownHosts)
@@ -245,11 +244,11 @@ func withLikelyCauses(k known, h inventory.Host, err error) error {
 	u, _ := errors.AsType[*host.UnreachableError](err)
 	switch {
 	case k.cluster.Spec.Spec.Provider.VSphere != nil:
-		return remedy.With(err, "check in the machine's console that cloud-init ran; a template that was installed from an ISO needs \"cloud-init clean\"")
+		return remedy.With(err, remedy.Do("check in the machine's console that cloud-init ran").Then("a template that was installed from an ISO needs \"cloud-init clean\""))
 	case h.SSH.Bastion == nil && h.SSH.Proxy == nil && !u.Cause.Rejected():
-		return remedy.With(err, "check that %s.access.sshFrom includes the address that you connect from", k.kind.field)
+		return remedy.With(err, remedy.Do("check that %s.access.sshFrom includes the address that you connect from", k.kind.field))
 	}
-	return remedy.With(err, "check in the machine's console output that the image booted and ran its first-boot script")
+	return remedy.With(err, remedy.Do("check in the machine's console output that the image booted and ran its first-boot script"))
 }
 
 // beginning is the first 64 KiB of what is written to it: nobody knows yet who sends it.

@@ -183,8 +183,8 @@ func refuse(k known, steps []engine.Step) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	return remedy.Refuse("cannot apply this spec change, because it would replace or stop %s; %s", strings.Join(lines, ", "),
-		remedy.Textf("revert the change, or replace the hosts one at a time: clusterctl replace %s HOST --force", k.cluster.Spec.Path))
+	return remedy.With(remedy.Refuse("cannot apply this spec change, because it would replace or stop %s", strings.Join(lines, ", ")),
+		remedy.Do("revert the change, or replace the hosts one at a time").Run("clusterctl", "replace", k.cluster.Spec.Path, "HOST", "--force"))
 }
 
 // progress turns the engine's progress into events.

@@ -581,7 +581,7 @@ func doubt(kd kind, t engine.Thing) string {
 		return begun + "if the resource exists, it will be imported into the Pulumi state"
 	}
 	return fmt.Sprintf("%sclusterctl cannot check whether %s created the resource; %s", begun, kd.name,
-		remedy.Text("if this run fails because the resource exists, delete it in the cloud and retry"))
+		remedy.Do("if this run fails because the resource exists, delete it in the cloud and retry"))
 }
 
 // LeftError lists what could not be deleted, with ids.
@@ -590,16 +590,14 @@ type LeftError struct {
 	Left []string
 }
 
-func (e *LeftError) Error() string {
-	list := "\nleft in the cloud:\n  " + strings.Join(e.Left, "\n  ")
-	if advised, ok := e.Err.(*remedy.Error); ok {
-		return fmt.Sprintf("%v%s\n%s", advised.Err, list, advised.Remedy)
-	}
-	text := fmt.Sprintf("%v%s", e.Err, list)
-	if _, advised := errors.AsType[*remedy.Error](e.Err); advised {
-		return text
-	}
-	return fmt.Sprintf("%s\n%s", text, remedy.Text("delete these resources in the cloud, or fix the error and run \"down\" again"))
+func (e *LeftError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *LeftError) Explain() remedy.Problems {
+	problem := remedy.Explain(e.Err).Merge()
+	problem.Cause += "\nleft in the cloud:\n  " + strings.Join(e.Left, "\n  ")
+	problem.Steps = problem.Steps.Or(remedy.Do("delete these resources in the cloud, or fix the error and run \"down\" again"))
+	return remedy.Problems{problem}
 }
 
 func (e *LeftError) Unwrap() error { return e.Err }
@@ -641,7 +639,7 @@ func (p *Provider) Destroy(ctx context.Context, s *spec.Cluster, to event.Sink) 
 // tellVolumes names the volumes that stay.
 func (k known) tellVolumes(volumes []layout.Leftover, to event.Sink) {
 	for _, v := range volumes {
-		emit(to, event.Warning, "", fmt.Sprintf("%s was not deleted from %s because it might contain data; %s", v.Text, k.kind.name, remedy.Text("delete it when the data is no longer needed")))
+		emit(to, event.Warning, "", fmt.Sprintf("%s was not deleted from %s because it might contain data; %s", v.Text, k.kind.name, remedy.Do("delete it when the data is no longer needed")))
 	}
 }
 

@@ -1,7 +1,6 @@
 package cloud
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -18,18 +17,18 @@ func refuseCreation(k known) error {
 }
 
 // CreationObstacles returns the reasons why "up" refuses to create a cluster in a cloud, as far as the spec shows them.
-func CreationObstacles(c *spec.Cluster) (reasons []string) {
+func CreationObstacles(c *spec.Cluster) (reasons remedy.Problems) {
 	k, err := kindOf(c)
 	if err != nil { // The provider is not a cloud.
 		return nil
 	}
 	if connectsFromNowhere(k.access, c.Spec.Provider.Cloud()) {
-		reasons = append(reasons, fmt.Sprintf("%s.access.sshFrom has only example ranges, so clusterctl could not reach the hosts; %s", k.field,
-			remedy.Text("set it to the public address range that you connect from")))
+		reasons = append(reasons, remedy.Problemf("%s.access.sshFrom has only example ranges, so clusterctl could not reach the hosts", k.field).
+			With(remedy.Do("set it to the public address range that you connect from")))
 	}
 	if c.FailsBalancerChecks() {
-		reasons = append(reasons, fmt.Sprintf("the health checks of an AWS load balancer do not support TLS 1.3; %s",
-			remedy.Text("remove tls-min-version from spec.kubernetes.apiServerArgs")))
+		reasons = append(reasons, remedy.Problemf("the health checks of an AWS load balancer do not support TLS 1.3").
+			With(remedy.Do("remove tls-min-version from spec.kubernetes.apiServerArgs")))
 	}
 	return reasons
 }

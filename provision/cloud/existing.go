@@ -22,8 +22,8 @@ func refuseExisting(k known, steps []engine.Step) error {
 	if i < 0 {
 		return nil
 	}
-	return remedy.Refuse("%s: cannot use %s %s as an existing resource, because clusterctl created it and would delete it; %s", k.kind.field,
-		k.kind.word(steps[i].Type), path.Base(steps[i].ID), remedy.Text("revert the change, or name a resource that you created"))
+	return remedy.With(remedy.Refuse("%s: cannot use %s %s as an existing resource, because clusterctl created it and would delete it", k.kind.field,
+		k.kind.word(steps[i].Type), path.Base(steps[i].ID)), remedy.Do("revert the change, or name a resource that you created"))
 }
 
 // retain makes the engine forget the resources that the user takes over, instead of deleting them.

@@ -35,7 +35,7 @@ func awaitFirstBoot(ctx context.Context, k known, name string, h host.Host, to e
 	}
 	// The log is not shown: user data can print secrets.
 	return remedy.With(fmt.Errorf("%s: %s failed with exit code %s", name, step, status),
-		"read %[1]s/log on the host; to retry after you fix the cause, run %[1]s/run as root; if the spec is wrong, correct it and replace the host", dir)
+		remedy.Do("read %s/log on the host", dir).Then("to retry after you fix the cause, run %s/run as root", dir).Then("if the spec is wrong, correct it and replace the host"))
 }
 
 // growEtcdDisk extends the mounted file system to the size of its disk. It does nothing if the sizes match.

@@ -36,26 +36,28 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 	for _, s := range steps {
 		switch {
 		case s.Op == engine.Create && s.Drifted && s.Type == gcp.OIDCProviderType:
-			return remedy.Refuse("the workload identity pool or its provider was deleted in GCP, which reserves its ID for 30 days; %s",
-				remedy.Text("restore it with the undelete command of gcloud, or run up once without workloadIdentity"))
+			return remedy.With(remedy.Refuse("the workload identity pool or its provider was deleted in GCP, which reserves its ID for 30 days"),
+				remedy.Do("restore it with the undelete command of gcloud, or run up once without workloadIdentity"))
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair && len(hosts) == 0:
-			return remedy.Refuse("%s.keyPath: cannot test the new SSH key, because the cluster state has no SSH host keys yet; %s", k.kind.field,
-				remedy.Textf("to record the host keys, put the old key back in keyPath and run: clusterctl up %s; then switch to the new key", k.cluster.Spec.Path))
+			return remedy.With(remedy.Refuse("%s.keyPath: cannot test the new SSH key, because the cluster state has no SSH host keys yet", k.kind.field),
+				remedy.Do("to record the host keys, put the old key back in keyPath and run").Run("clusterctl", "up", k.cluster.Spec.Path).Then("then switch to the new key"))
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair:
 			if _, err := p.probe(ctx, hosts); err != nil {
-				if u, ok := errors.AsType[*host.UnreachableError](err); ok && u.Remedy != "" {
+				if u, ok := errors.AsType[*host.UnreachableError](err); ok && len(u.Remedy) > 0 {
 					return remedy.Refuse("%s.keyPath: cannot log in to the existing hosts with the new key; %v", k.kind.field, err)
 				}
-				return remedy.Refuse("%s.keyPath: cannot log in to the existing hosts with the new key; %v; %s", k.kind.field, err,
-					remedy.Text("add the new public key to authorized_keys on every host and any bastion, or go back to the old key"))
+				return remedy.With(remedy.Refuse("%s.keyPath: cannot log in to the existing hosts with the new key; %v", k.kind.field, err),
+					remedy.Do("add the new public key to authorized_keys on every host and any bastion, or go back to the old key"))
 			}
 		case s.Op == engine.Delete && s.Type == k.kind.machine && s.Name == bastionOf(k.cluster.Spec) && !s.Drifted && len(hosts) > 0:
 			if _, err := p.probe(ctx, withoutBastion(hosts)); err != nil {
 				if u, ok := errors.AsType[*host.UnreachableError](err); ok && !u.Cause.Rejected() {
 					err = fmt.Errorf("%s (%s): %w", u.Host, u.Addr, u.Err) // without its remedy
 				}
-				return remedy.Refuse("%s.access.ssh: cannot remove the bastion yet, because the hosts are unreachable without it; %v; %s", k.kind.field, err,
-					remedy.Textf("first, set access.ssh back to bastion; next, allow tcp/22 from your private network in access.additionalRules and run: clusterctl up %s; after that, you can remove the bastion from the spec", k.cluster.Spec.Path))
+				return remedy.With(remedy.Refuse("%s.access.ssh: cannot remove the bastion yet, because the hosts are unreachable without it; %v", k.kind.field, err),
+					remedy.Do("first, set access.ssh back to bastion").
+						Then("next, allow tcp/22 from your private network in access.additionalRules and run").Run("clusterctl", "up", k.cluster.Spec.Path).
+						Then("after that, you can remove the bastion from the spec"))
 			}
 		case s.Op != engine.Same && !s.Drifted && k.kind.sshSources != nil:
 			closed = append(closed, k.kind.sshSources(s.Old)...)
@@ -76,8 +78,8 @@ func refusePermanent(k known, steps []engine.Step) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	return remedy.Refuse("%s: cannot apply this change to an existing cluster, because it would replace %s; %s",
-		k.kind.field, strings.Join(lines, ", "), remedy.Text("revert the change, or create a new cluster"))
+	return remedy.With(remedy.Refuse("%s: cannot apply this change to an existing cluster, because it would replace %s",
+		k.kind.field, strings.Join(lines, ", ")), remedy.Do("revert the change, or create a new cluster"))
 }
 
 // refuseLockout refuses to close the range that the operator connects from. An operator who cannot connect now loses
@@ -95,8 +97,8 @@ func (p *Provider) refuseLockout(ctx context.Context, k known, hosts []inventory
 	if err != nil || !covers(closed, source) || covers(k.kind.access.SSHFrom, source) {
 		return ctx.Err()
 	}
-	return remedy.Refuse("%s.access.sshFrom: this change would lock you out, because you connect from %s; %s", k.kind.field, source,
-		remedy.Text("keep that address in sshFrom until you connect from one of the new ranges"))
+	return remedy.With(remedy.Refuse("%s.access.sshFrom: this change would lock you out, because you connect from %s", k.kind.field, source),
+		remedy.Do("keep that address in sshFrom until you connect from one of the new ranges"))
 }
 
 func covers(ranges []string, a netip.Addr) bool {

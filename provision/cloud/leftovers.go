@@ -44,7 +44,7 @@ func (k known) findLeftovers(ctx context.Context) (volumes, holding []layout.Lef
 // refuseLeftovers says what holds the network, and what can be done about it.
 func (k known) refuseLeftovers(holding []layout.Leftover) error {
 	out := &LeftError{Err: remedy.With(fmt.Errorf("cannot delete the cluster: leftover %s resources still use its network", k.kind.name),
-		"to delete both the cluster and these resources: clusterctl down %s --delete-leftovers", k.cluster.Spec.Path)}
+		remedy.Do("to delete both the cluster and these resources").Run("clusterctl", "down", k.cluster.Spec.Path, "--delete-leftovers"))}
 	for _, l := range holding {
 		out.Left = append(out.Left, l.Text)
 	}

@@ -46,7 +46,7 @@ func (p *Provider) publicKey(s *spec.Cluster, founded bool) (string, error) {
 	data, err := spec.ReadText(path)
 	if errors.Is(err, fs.ErrNotExist) && s.Spec.Provider.Cloud().KeyPath == "" {
 		if founded {
-			return "", remedy.With(fmt.Errorf("the SSH private key %s is missing, and it is required to log in to the hosts", path), "restore it from a backup")
+			return "", remedy.With(fmt.Errorf("the SSH private key %s is missing, and it is required to log in to the hosts", path), remedy.Do("restore it from a backup"))
 		}
 		return "ssh-ed25519 to-be-made clusterctl", nil
 	}
@@ -72,7 +72,7 @@ func publicHalf(path string, data []byte) (string, error) {
 	}
 	if err != nil {
 		return "", remedy.With(fmt.Errorf("SSH key %s is not in a supported format", path),
-			"set keyPath to a private key in OpenSSH or PEM format; for a hardware key, use its .pub file and an SSH agent")
+			remedy.Do("set keyPath to a private key in OpenSSH or PEM format").Then("for a hardware key, use its .pub file and an SSH agent"))
 	}
 	key, _, _, _, err := ssh.ParseAuthorizedKey(beside)
 	if err != nil {

@@ -2,7 +2,11 @@
 // packages below cmd speak to people.
 package event
 
-import "time"
+import (
+	"time"
+
+	"clusterctl/provision/remedy"
+)
 
 // Kind says what an event is about.
 type Kind string
@@ -21,15 +25,15 @@ const (
 
 // Event is one report. Text is for people and never holds a secret.
 type Event struct {
-	Time  time.Time
-	Kind  Kind
-	Phase string
-	Host  string // empty for the cluster as a whole
-	Text  string
-	Total int // PhaseStart: steps to come
-	Took  time.Duration
-	Err   error
-
+	Time     time.Time
+	Kind     Kind
+	Phase    string
+	Host     string // empty for the cluster as a whole
+	Text     string
+	Total    int // PhaseStart: steps to come
+	Took     time.Duration
+	Err      error
+	Steps    remedy.Steps // Note, Warning: what to do about it
 	Progress *Progress
 	Position Position // PhaseStart: zero for a phase without steps
 }
@@ -59,3 +63,11 @@ func (f Func) Emit(e Event) { f(e) }
 
 // Discard takes events and drops them.
 var Discard Sink = Func(func(Event) {})
+
+// About returns a note or a warning for a problem.
+func About(kind Kind, phase string, p remedy.Problem) Event {
+	return Event{Time: time.Now(), Kind: kind, Phase: phase, Text: p.Statement(), Steps: p.Steps}
+}
+
+// Message returns the text followed by the steps.
+func (e Event) Message() string { return remedy.Problem{Cause: e.Text, Steps: e.Steps}.String() }

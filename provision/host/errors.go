@@ -25,9 +25,12 @@ type NoSpaceError struct {
 	Free, Need int64 // bytes
 }
 
-func (e *NoSpaceError) Error() string {
-	return fmt.Sprintf("%s: no space left for %s: %d MB free, %d MB needed; %s",
-		e.Host, e.Path, e.Free/1e6, (e.Need+1e6-1)/1e6, remedy.Text("free some space and run the same command again"))
+func (e *NoSpaceError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *NoSpaceError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("%s: no space left for %s: %d MB free, %d MB needed",
+		e.Host, e.Path, e.Free/1e6, (e.Need+1e6-1)/1e6).With(remedy.Do("free some space and run the same command again"))}
 }
 
 // UploadError says why the host did not take a file. The file that was there is as it was.

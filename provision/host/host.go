@@ -92,7 +92,7 @@ func (e *ExitError) Error() string {
 // Said returns the last lines that the command printed: on standard error, where the reason is as a rule, then on
 // standard output. It is empty where the command printed nothing.
 func (e *ExitError) Said() string {
-	out, err := remedy.Quote(strings.TrimSpace(e.Stdout)), remedy.Quote(strings.TrimSpace(e.Stderr))
+	out, err := strings.TrimSpace(e.Stdout), strings.TrimSpace(e.Stderr)
 	if out != "" && err != "" {
 		return err + "\nstandard output: " + out
 	}
@@ -104,16 +104,17 @@ func (e *ExitError) Said() string {
 type UnreachableError struct {
 	Host, Addr string
 	Err        error
-	Remedy     remedy.Text // what to do next; may be empty
+	Remedy     remedy.Steps // what to do next; may be empty
 	Cause      Cause
 }
 
-func (e *UnreachableError) Error() string {
-	msg := fmt.Sprintf("%s (%s): %v", e.Host, e.Addr, e.Err)
-	if e.Remedy != "" {
-		msg += "; " + string(e.Remedy)
-	}
-	return msg
+func (e *UnreachableError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *UnreachableError) Explain() remedy.Problems {
+	problem := remedy.Explain(fmt.Errorf("%s (%s): %w", e.Host, e.Addr, e.Err)).Merge().With(e.Remedy)
+	problem.Host = e.Host
+	return remedy.Problems{problem}
 }
 
 func (e *UnreachableError) Unwrap() error { return e.Err }

@@ -247,7 +247,7 @@ const killDelay = 5 * time.Second
 func (r recipe) debootstrap(ctx context.Context, dir string, lock *os.File, to event.Sink) error {
 	program, err := exec.LookPath("debootstrap")
 	if err != nil {
-		return remedy.With(fmt.Errorf("cannot find debootstrap: %w", err), "install it: apt-get install debootstrap")
+		return remedy.With(fmt.Errorf("cannot find debootstrap: %w", err), remedy.Do("install it").Run("apt-get", "install", "debootstrap"))
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

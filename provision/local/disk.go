@@ -55,7 +55,7 @@ func (d disk) prepare(layers []string, address netip.Addr) ([]string, error) {
 	for _, layer := range noted {
 		if !isDir(layer) {
 			return nil, remedy.With(fmt.Errorf("the host disk %s depends on the cache directory %s, which no longer exists", d.dir, layer),
-				"restore that directory, or remove the cluster: clusterctl down SPEC")
+				remedy.Do("restore that directory, or remove the cluster").Run("clusterctl", "down", "SPEC"))
 		}
 	}
 	return noted, nil
@@ -72,7 +72,7 @@ func (d disk) checkAddress(h inventory.Host) error {
 	}
 	if string(have) != h.Address.String() {
 		return remedy.With(fmt.Errorf("the address of host %s would change from %s to %s, because addresses follow the order of the pools in spec.workers", h.Name, have, h.Address),
-			"restore the previous order, and add new pools at the end")
+			remedy.Do("restore the previous order, and add new pools at the end"))
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func (p *Provider) removeHost(ctx context.Context, l layout, host string) error 
 const modulesDir = "/lib/modules"
 
 // errNotRoot is what everybody but root hears.
-var errNotRoot = remedy.With(errors.New("local hosts need root"), "run the same command as root")
+var errNotRoot = remedy.With(errors.New("local hosts need root"), remedy.Do("run the same command as root"))
 
 // machine is what hosts depend on and this machine may or may not have.
 type machine struct {
@@ -139,7 +139,7 @@ func (p *Provider) inspect() (machine, error) {
 		if p.opts.Runc == "" {
 			err = errors.New("local hosts need runc, but no bundle that contains runc was found")
 		}
-		return machine{}, remedy.With(err, "build the bundle for the spec's Kubernetes version: clusterctl bundle build --kubernetes VERSION")
+		return machine{}, remedy.With(err, remedy.Do("build the bundle for the spec's Kubernetes version").Run("clusterctl", "bundle", "build", "--kubernetes", "VERSION"))
 	}
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
@@ -177,7 +177,7 @@ func checkCgroups(mounts []*mountinfo.Info) error {
 		}
 	}
 	dir := filepath.Join(cgroupRoot, "systemd")
-	return remedy.With(errors.New("cannot create local hosts: systemd's cgroup hierarchy is not mounted"), "run: mkdir -p %[1]s && mount -t cgroup -o none,name=systemd cgroup %[1]s", dir)
+	return remedy.With(errors.New("cannot create local hosts: systemd's cgroup hierarchy is not mounted"), remedy.Do("run").RunScript("mkdir -p %s && mount -t cgroup -o none,name=systemd cgroup %s", dir, dir))
 }
 
 // console is a host's standard streams: nothing to read, and a file for what it says, so that

@@ -169,7 +169,7 @@ func ensureKey(path, comment string) ([]byte, ssh.PublicKey, error) {
 	}
 	signer, err := ssh.ParsePrivateKey(data)
 	if err != nil {
-		return nil, nil, remedy.With(fmt.Errorf("cannot read SSH key %s: %w", path, err), "restore the file, or remove the cluster: clusterctl down SPEC")
+		return nil, nil, remedy.With(fmt.Errorf("cannot read SSH key %s: %w", path, err), remedy.Do("restore the file, or remove the cluster").Run("clusterctl", "down", "SPEC"))
 	}
 	return data, signer.PublicKey(), nil
 }

@@ -231,7 +231,7 @@ func (p *Provider) checkOverlap(l layout) error {
 	}
 	routes, err := netlink.RouteList(nil, netlink.FAMILY_ALL)
 	if errors.Is(err, netlink.ErrDumpInterrupted) {
-		return remedy.With(errors.New("this machine's routing table changed while clusterctl was reading it"), "run the same command again")
+		return remedy.With(errors.New("this machine's routing table changed while clusterctl was reading it"), remedy.Do("run the same command again"))
 	}
 	if err != nil {
 		return fmt.Errorf("cannot list this machine's routes: %w", err)
@@ -267,9 +267,9 @@ func checkRoute(subnet, route netip.Prefix, device string, exists bool) error {
 	}
 	err := fmt.Errorf("subnet %s overlaps this machine's route to %s via %s", subnet, route, device)
 	if exists {
-		return remedy.With(err, "remove that route while you use the cluster, for example by disconnecting a VPN")
+		return remedy.With(err, remedy.Do("remove that route while you use the cluster, for example by disconnecting a VPN"))
 	}
-	return remedy.With(err, "set spec.provider.local.subnet to a free range")
+	return remedy.With(err, remedy.Do("set spec.provider.local.subnet to a free range"))
 }
 
 func attrs(name string) netlink.LinkAttrs {

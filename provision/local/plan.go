@@ -83,7 +83,7 @@ func newLayout(s *spec.Cluster) (layout, error) {
 	for text := range strings.SplitSeq(s.Spec.Provider.Local.Subnet, ",") {
 		subnet, err := netip.ParsePrefix(text)
 		if err != nil {
-			return layout{}, remedy.With(fmt.Errorf("spec.provider.local.subnet: %w", err), ipv4Range)
+			return layout{}, remedy.With(fmt.Errorf("spec.provider.local.subnet: %w", err), remedy.Do("%s", ipv4Range))
 		}
 		l.subnets = append(l.subnets, subnet.Masked())
 	}
@@ -132,7 +132,7 @@ func planHosts(s *spec.Cluster, subnet netip.Prefix) ([]inventory.Host, error) {
 	for p, pool := range s.Spec.Workers {
 		if pool.Replicas > poolSize {
 			return nil, remedy.With(fmt.Errorf("spec.workers[%d].replicas: %d local hosts exceed the maximum of %d per pool", p, pool.Replicas, poolSize),
-				"move the extra hosts to a new pool at the end of spec.workers")
+				remedy.Do("move the extra hosts to a new pool at the end of spec.workers"))
 		}
 		for i := range pool.Replicas {
 			hosts = append(hosts, inventory.Host{
@@ -170,11 +170,11 @@ func checkHosts(hosts []inventory.Host, subnet netip.Prefix) error {
 	seen := map[string]bool{}
 	for _, h := range hosts {
 		if seen[h.Name] {
-			return remedy.With(fmt.Errorf("worker pool %q would create host %s, but a control-plane host has the same name", h.Pool, h.Name), "rename the worker pool")
+			return remedy.With(fmt.Errorf("worker pool %q would create host %s, but a control-plane host has the same name", h.Pool, h.Name), remedy.Do("rename the worker pool"))
 		}
 		seen[h.Name] = true
 		if !subnet.Contains(h.Address) || h.Address == spec.PoolOf(subnet).Last {
-			return remedy.With(fmt.Errorf("spec.provider.local.subnet: %s is too small to provide an address for host %s", subnet, h.Name), "use a larger range")
+			return remedy.With(fmt.Errorf("spec.provider.local.subnet: %s is too small to provide an address for host %s", subnet, h.Name), remedy.Do("use a larger range"))
 		}
 	}
 	return nil

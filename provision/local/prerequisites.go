@@ -17,7 +17,7 @@ func (p *Provider) CheckPrerequisites() error {
 		problems = append(problems, errNotRoot)
 	}
 	if _, err := exec.LookPath("debootstrap"); err != nil && !isDir(filepath.Join(p.opts.CacheDir, "base")) {
-		problems = append(problems, remedy.With(fmt.Errorf("cannot find debootstrap: %w", err), "install it: apt-get install debootstrap"))
+		problems = append(problems, remedy.With(fmt.Errorf("cannot find debootstrap: %w", err), remedy.Do("install it").Run("apt-get", "install", "debootstrap")))
 	}
 	return errors.Join(problems...)
 }

@@ -59,7 +59,7 @@ func (p *Provider) create(ctx context.Context, l layout) (claim, error) {
 // deletedMeanwhile reports that a cluster's directory disappeared before it could be locked.
 func deletedMeanwhile(cluster string) error {
 	return remedy.With(fmt.Errorf("another clusterctl run deleted cluster %s while this command was waiting for its lock", cluster),
-		"if you want a new, empty cluster with this name: clusterctl up SPEC")
+		remedy.Do("if you want a new, empty cluster with this name").Run("clusterctl", "up", "SPEC"))
 }
 
 // claim locks a cluster's directory. The error is fs.ErrNotExist when there is no such cluster.
@@ -81,7 +81,7 @@ func lockDir(ctx context.Context, dir string) (claim, error) {
 	f, err := file.LockDir(ctx, dir, func() error {
 		killOrphans(dir)
 		if time.Since(began) > lockGrace {
-			return remedy.With(errors.New("locked by another process"), "wait for that process to finish")
+			return remedy.With(errors.New("locked by another process"), remedy.Do("wait for that process to finish"))
 		}
 		return nil
 	})
@@ -108,7 +108,7 @@ func (p *Provider) checkOwner(l layout) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("a local cluster named %s already exists with the state directory %s, but this spec uses %s", l.cluster, have.StateDir, p.opts.StateDir),
-		"use the spec that created the existing cluster, or change metadata.name")
+		remedy.Do("use the spec that created the existing cluster, or change metadata.name"))
 }
 
 // checkSubnet refuses to move a cluster to another subnet: its hosts keep their addresses.
@@ -121,7 +121,7 @@ func (p *Provider) checkSubnet(l layout) error {
 		return err
 	}
 	return remedy.With(fmt.Errorf("the hosts of cluster %s were created on subnet %s, but spec.provider.local.subnet is %s", l.cluster, have.Subnet, l.subnetList()),
-		"revert to %s; to change the subnet, delete the cluster first: clusterctl down SPEC", have.Subnet)
+		remedy.Do("revert to %s", have.Subnet).Then("to change the subnet, delete the cluster first").Run("clusterctl", "down", "SPEC"))
 }
 
 // checkFamilies refuses other IP families than those of the recorded subnets. The subnets follow podCIDR.
@@ -131,7 +131,7 @@ func (l layout) checkFamilies(recorded string) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("spec.network.podCIDR: the IP families cannot be changed: the spec has %s, but cluster %s was created with %s", now, l.cluster, was),
-		"revert the ranges; to change the families, delete the cluster first: clusterctl down SPEC")
+		remedy.Do("revert the ranges").Then("to change the families, delete the cluster first").Run("clusterctl", "down", "SPEC"))
 }
 
 func families(subnets []netip.Prefix) string {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 )
@@ -26,9 +25,6 @@ func (c Command) String() string {
 	return strings.Join(words, " ")
 }
 
-// Text returns the command as a remedy.
-func (c Command) Text() Text { return Text(c.String()) }
-
 // MarshalText encodes the command as its line.
 func (c Command) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
@@ -38,9 +34,33 @@ func (c *Command) UnmarshalText(line []byte) error {
 	return nil
 }
 
-// Clusterctl returns a command for a cluster, such as "etcd defrag". The spec's path may be quoted already.
+// Clusterctl returns a command for a cluster, such as "etcd defrag".
 func Clusterctl(command, spec string, args ...string) Command {
-	return slices.Concat([]string{"clusterctl"}, strings.Fields(command), []string{unquoted(spec)}, args)
+	return slices.Concat([]string{"clusterctl"}, strings.Fields(command), []string{spec}, args)
+}
+
+// Script returns a command that runs a shell script. The script is a format, whose verbs receive the words in quotes.
+func Script(script string, words ...string) Command {
+	quoted := make([]any, len(words))
+	for i, word := range words {
+		quoted[i] = Word(word)
+	}
+	return Command{"sh", "-c", fmt.Sprintf(script, quoted...)}
+}
+
+// Word returns one argument as a POSIX shell reads it. It prefers double quotes (XCU 2.2.3).
+func Word(arg string) string {
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("@%+=:,./~_-", r)
+	}
+	switch {
+	case arg != "" && !strings.ContainsFunc(arg, special):
+		return arg
+	case !strings.ContainsAny(arg, "\"$`\\!"):
+		return `"` + arg + `"`
+	default:
+		return "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+	}
 }
 
 // shellPart matches white space, a quoted string, an escaped character or any other character.
@@ -64,70 +84,6 @@ func Split(line string) (out Command) {
 			part = part[1 : len(part)-1]
 		}
 		out[len(out)-1] += part
-	}
-	return out
-}
-
-// unquoted reverses Word. It returns any other text unchanged.
-func unquoted(word string) string {
-	if words := Split(word); len(words) == 1 && Word(words[0]) == word {
-		return words[0]
-	}
-	return word
-}
-
-// verb matches a verb of package fmt: its flags, its argument index and its letter.
-var verb = regexp.MustCompile(`%([-+# 0-9.]*)(?:\[(\d+)\])?([a-zA-Z%])`)
-
-// Textf returns a Text with values filled in, as fmt.Sprintf does. Inside a command of the format, a value cannot add a word
-// or shell syntax: it is quoted as one argument, and a []string as one argument each. Only a Text is inserted as it is.
-func Textf(format string, args ...any) Text {
-	commands := commandSpans(format)
-	if len(commands) == 0 {
-		return Text(fmt.Sprintf(format, args...))
-	}
-	var out strings.Builder
-	end, next := 0, 0
-	for _, m := range verb.FindAllStringSubmatchIndex(format, -1) {
-		out.WriteString(format[end:m[0]])
-		end = m[1]
-		if m[4] >= 0 {
-			index, _ := strconv.Atoi(format[m[4]:m[5]]) // The pattern admits only digits.
-			next = index - 1
-		}
-		if format[m[6]] == '%' || next >= len(args) {
-			out.WriteString(format[m[6]:m[7]])
-			continue
-		}
-		value := fmt.Sprintf("%"+format[m[2]:m[3]]+format[m[6]:m[7]], args[next])
-		if slices.ContainsFunc(commands, func(span [2]int) bool { return span[0] <= m[0] && m[0] < span[1] }) {
-			switch arg := args[next].(type) {
-			case Text, Command:
-			case []string:
-				value = Command(arg).String()
-			default:
-				value = Command{unquoted(value)}.String()
-			}
-		}
-		out.WriteString(value)
-		next++
-	}
-	return Text(out.String() + format[end:])
-}
-
-// commandSpans returns the offsets of the commands in a format.
-func commandSpans(format string) (out [][2]int) {
-	offset := 0
-	for line := range strings.Lines(format) {
-		start := 0
-		for _, end := range append(Separators(line, "; "), len(line)) {
-			clause := line[min(start, end):end]
-			if command := cutCommand(clause).Command; command != "" {
-				out = append(out, [2]int{offset + end - len(command), offset + end})
-			}
-			start = end + len("; ")
-		}
-		offset += len(line)
 	}
 	return out
 }

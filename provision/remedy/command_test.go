@@ -16,35 +16,33 @@ func TestCommandsKeepEachValueInOneWord(t *testing.T) {
 		for range 1 + random.IntN(6) {
 			value += pieces[random.IntN(len(pieces))]
 		}
-		text := Textf("look: echo %s pod/%[1]s %s; then: echo done", value, []string{value, "b"})
-		clauses := text.Clauses()
-		if len(clauses) != 2 || clauses[1].Command != "echo done" {
-			t.Fatalf("%s is printed as %q", text, clauses)
-		}
+		line := Command{value, "pod/" + value, value, "b"}.String()
+		script := Script(`printf '%%s\0' %s %s && printf '%%s\0' %[1]s b`, value, "pod/"+value).String()
 		value = strings.ReplaceAll(value, "\n", "?")
 		want := []string{value, "pod/" + value, value, "b"}
-		cmd := exec.Command("sh", "-c", `printf '%s\0' `+strings.TrimPrefix(clauses[0].Command, "echo "))
-		cmd.Dir = t.TempDir()
-		out, err := cmd.Output()
-		if got := strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00"); err != nil || !slices.Equal(got, want) {
-			t.Fatalf("sh reads %s as %q, error %v", clauses[0].Command, got, err)
+		for _, text := range []string{`printf '%s\0' ` + line, script} {
+			cmd := exec.Command("sh", "-c", text)
+			cmd.Dir = t.TempDir()
+			out, err := cmd.Output()
+			if got := strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00"); err != nil || !slices.Equal(got, want) {
+				t.Fatalf("sh reads %s as %q, error %v", text, got, err)
+			}
 		}
-		if got := Split(clauses[0].Command)[1:]; !slices.Equal(got, Command(want)) {
-			t.Fatalf("Split reads %s as %q", clauses[0].Command, got)
+		if got := Split(line); !slices.Equal(got, Command(want)) {
+			t.Fatalf("Split reads %s as %q", line, got)
 		}
 	}
 }
 
-func TestCommandsAreQuotedOnce(t *testing.T) {
-	spec := Word("my clusters/it's.yaml")
-	for got, want := range map[Text]Text{
-		Textf("%s is 100%% wrong: clusterctl up %s", "a b", spec):  `a b is 100% wrong: clusterctl up "my clusters/it's.yaml"`,
-		Textf("run: clusterctl up %s%s", "a b", Text(" --yes")):    `run: clusterctl up "a b" --yes`,
-		Textf("run: chmod 600 %s", "a; b"):                         `run: chmod 600 "a; b"`,
-		Up("remove it", spec, "cp-1").Text():                       `remove it: clusterctl up "my clusters/it's.yaml" --allow-remove cp-1`,
-		Textf("make %s reachable: journalctl -n %3d", "a, b", 100): `make a, b reachable: journalctl -n 100`,
+func TestStepsAsOneLine(t *testing.T) {
+	const spec = "my clusters/it's.yaml"
+	for want, steps := range map[string]Steps{
+		`a b is 100% wrong: clusterctl up "my clusters/it's.yaml"`:             Do("%s is 100%% wrong", "a b").Run("clusterctl", "up", spec),
+		`stop it; or run: chmod 600 "a; b"`:                                    Join(Do("stop it"), Do("run").Run("chmod", "600").Args("a; b").After("or ")),
+		`remove it: clusterctl up "my clusters/it's.yaml" --allow-remove cp-1`: Up(Do("remove it"), spec, "cp-1").Steps(),
+		`see: clusterctl doctor "my clusters/it's.yaml"; then: echo SPEC`:      Do("see").Run("clusterctl", "doctor", "SPEC").Then("then").Run("echo", "SPEC").ForSpec(spec),
 	} {
-		if got != want {
+		if got := steps.String(); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

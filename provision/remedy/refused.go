@@ -3,19 +3,21 @@ package remedy
 import (
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // RefusedError reports that the spec or the command line asks for something that clusterctl will not do.
-type RefusedError struct{ Reasons []string }
+type RefusedError struct{ Reasons Problems }
 
 // Refuse returns a *RefusedError with one reason, formatted as fmt.Sprintf does.
 func Refuse(format string, args ...any) error {
-	return &RefusedError{Reasons: []string{fmt.Sprintf(format, args...)}}
+	return &RefusedError{Reasons: Problems{Problemf(format, args...)}}
 }
 
 // Error returns one line for each reason.
-func (e *RefusedError) Error() string { return strings.Join(e.Reasons, "\n") }
+func (e *RefusedError) Error() string { return e.Reasons.Error() }
+
+// Explain returns the reasons.
+func (e *RefusedError) Explain() Problems { return e.Reasons }
 
 // ExitCode returns the exit code for an invalid spec or command line.
 func (e *RefusedError) ExitCode() int { return 3 }
@@ -26,5 +28,5 @@ func AfterChange(done string, err error) error {
 	if !errors.As(err, new(*RefusedError)) {
 		return err
 	}
-	return errors.New(done + "; " + err.Error())
+	return fmt.Errorf("%s; %w", done, Explain(err))
 }

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -69,15 +71,15 @@ func (v *validator) checkAccelerators(list *field.Path, accelerators []Accelerat
 	options, accelerated := lookUp(machineType)
 	switch counts := options[strings.TrimSuffix(a.Type, "-vws")]; { // The suffix adds a workstation license.
 	case len(accelerators) > 1:
-		v.add(list.Index(1), "a host can have only one GPU model", "")
+		v.add(list.Index(1), "a host can have only one GPU model", nil)
 	case !accelerated:
-		v.add(path, fmt.Sprintf("machine type %s cannot have GPUs", machineType), "choose an accelerated type, such as g6.xlarge on AWS or g2-standard-4 on GCP")
+		v.add(path, fmt.Sprintf("machine type %s cannot have GPUs", machineType), remedy.Do("choose an accelerated type, such as g6.xlarge on AWS or g2-standard-4 on GCP"))
 	case len(options) == 0:
 		v.checkCloudID(path.Child("type"), a.Type, `[a-z][-a-z0-9]*`, "a GPU model such as nvidia-l4")
 	case counts == nil:
-		v.add(path.Child("type"), fmt.Sprintf("must be %s for machine type %s, got %q", strings.Join(slices.Sorted(maps.Keys(options)), " or "), machineType, a.Type), "")
+		v.add(path.Child("type"), fmt.Sprintf("must be %s for machine type %s, got %q", strings.Join(slices.Sorted(maps.Keys(options)), " or "), machineType, a.Type), nil)
 	case !slices.Contains(counts, a.Count):
 		allowed := strings.ReplaceAll(strings.Trim(fmt.Sprint(counts), "[]"), " ", " or ")
-		v.add(path.Child("count"), fmt.Sprintf("must be %s for machine type %s, got %d", allowed, machineType, a.Count), "")
+		v.add(path.Child("count"), fmt.Sprintf("must be %s for machine type %s, got %d", allowed, machineType, a.Count), nil)
 	}
 }

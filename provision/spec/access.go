@@ -172,10 +172,10 @@ func (v *validator) checkAuthentication() {
 			at := at.Child("claimValidationRules").Index(i)
 			v.checkOneOf(at, r.Claim, r.Expression, true)
 			if r.Claim != "" && r.Message != "" {
-				v.add(at.Child("message"), "is valid only when \"expression\" is set", "")
+				v.add(at.Child("message"), "is valid only when \"expression\" is set", nil)
 			}
 			if r.Expression != "" && r.RequiredValue != "" {
-				v.add(at.Child("requiredValue"), "is valid only when \"claim\" is set", "")
+				v.add(at.Child("requiredValue"), "is valid only when \"claim\" is set", nil)
 			}
 		}
 	}
@@ -188,7 +188,7 @@ func (v *validator) checkAuthentication() {
 		names.add(w.Name, path.Child("name"), "the webhook name %s")
 		v.checkLabel(path.Child("name"), w.Name)
 		if w.Name == "node" || w.Name == "rbac" {
-			v.add(path.Child("name"), "is reserved for a built-in authorizer", "choose another name")
+			v.add(path.Child("name"), "is reserved for a built-in authorizer", remedy.Do("choose another name"))
 		}
 		v.checkDuration(path.Child("timeout"), w.Timeout, 30*time.Second)
 	}
@@ -197,7 +197,7 @@ func (v *validator) checkAuthentication() {
 // checkDuration: a time from a second to the most.
 func (v *validator) checkDuration(path *field.Path, text string, most time.Duration) {
 	if d, err := time.ParseDuration(text); err != nil || d < time.Second || d > most {
-		v.add(path, fmt.Sprintf("must be a duration from 1s to %s, got %q", most, text), "")
+		v.add(path, fmt.Sprintf("must be a duration from 1s to %s, got %q", most, text), nil)
 	}
 }
 
@@ -207,23 +207,23 @@ func (v *validator) checkIssuer(path *field.Path, i Issuer) {
 		v.checkURL(path.Child("discoveryURL"), i.DiscoveryURL, "https")
 	}
 	if slices.Contains(v.c.ServiceAccountIssuers(), i.URL) {
-		v.add(path.Child("url"), i.URL+" is already the cluster's service account issuer", "")
+		v.add(path.Child("url"), i.URL+" is already the cluster's service account issuer", nil)
 	}
 	if i.URL != "" && i.URL == i.DiscoveryURL {
-		v.add(path.Child("discoveryURL"), "must differ from the issuer's url", "remove it to use the default discovery URL")
+		v.add(path.Child("discoveryURL"), "must differ from the issuer's url", remedy.Do("remove it to use the default discovery URL"))
 	}
 	if len(i.Audiences) == 0 {
-		v.add(path.Child("audiences"), "must not be empty, or tokens issued for any other application would be accepted", "add the client ID registered with the issuer")
+		v.add(path.Child("audiences"), "must not be empty, or tokens issued for any other application would be accepted", remedy.Do("add the client ID registered with the issuer"))
 	}
 	audiences := v.distinct()
 	for n, a := range i.Audiences {
 		audiences.add(a, path.Child("audiences").Index(n), "the audience %s")
 	}
 	if i.CAPath != "" && i.CertificateAuthority+i.CertificateAuthorityPath != "" {
-		v.add(path.Child("caPath"), "cannot be used with certificateAuthority or certificateAuthorityPath", "remove one of them")
+		v.add(path.Child("caPath"), "cannot be used with certificateAuthority or certificateAuthorityPath", remedy.Do("remove one of them"))
 	}
 	if i.CertificateAuthority != "" && i.CertificateAuthorityPath != "" {
-		v.add(path.Child("certificateAuthorityPath"), "cannot be used with certificateAuthority", "remove one of them")
+		v.add(path.Child("certificateAuthorityPath"), "cannot be used with certificateAuthority", remedy.Do("remove one of them"))
 	}
 }
 
@@ -233,7 +233,7 @@ func (v *validator) checkMappings(path *field.Path, m ClaimMappings) {
 	v.checkOneOf(path.Child("uid"), m.UID.Claim, m.UID.Expression, false)
 	for name, m := range map[string]Mapping{"username": m.Username, "groups": m.Groups} {
 		if m.Prefix != "" && m.Claim == "" {
-			v.add(path.Child(name, "prefix"), "is valid only when \"claim\" is set", "")
+			v.add(path.Child(name, "prefix"), "is valid only when \"claim\" is set", nil)
 		}
 	}
 	keys := v.distinct()
@@ -241,7 +241,7 @@ func (v *validator) checkMappings(path *field.Path, m ClaimMappings) {
 		path := path.Child("extra").Index(i).Child("key")
 		keys.add(e.Key, path, "the attribute %s")
 		if domain, name, ok := strings.Cut(e.Key, "/"); !ok || domain == "" || name == "" || e.Key != strings.ToLower(e.Key) {
-			v.add(path, fmt.Sprintf("must be in the form DOMAIN/PATH, all in lower case, got %q", e.Key), remedy.Textf("write corp.example/%s", strings.ToLower(e.Key[strings.LastIndex(e.Key, "/")+1:])))
+			v.add(path, fmt.Sprintf("must be in the form DOMAIN/PATH, all in lower case, got %q", e.Key), remedy.Do("write corp.example/%s", strings.ToLower(e.Key[strings.LastIndex(e.Key, "/")+1:])))
 		}
 	}
 }
@@ -250,9 +250,9 @@ func (v *validator) checkMappings(path *field.Path, m ClaimMappings) {
 func (v *validator) checkOneOf(path *field.Path, claim, expression string, needed bool) {
 	switch {
 	case claim != "" && expression != "":
-		v.add(path, "cannot set both \"claim\" and \"expression\"", "remove one of them")
+		v.add(path, "cannot set both \"claim\" and \"expression\"", remedy.Do("remove one of them"))
 	case needed && claim == "" && expression == "":
-		v.add(path, "must set either \"claim\" or \"expression\"", "")
+		v.add(path, "must set either \"claim\" or \"expression\"", nil)
 	}
 }
 
@@ -267,14 +267,14 @@ func (v *validator) checkRoles() {
 	for i, a := range v.c.Spec.Access {
 		entry := at("access").Index(i)
 		if problems := path.IsValidPathSegmentName(a.Role); a.Role == "" || len(problems) > 0 {
-			v.add(entry.Child("role"), fmt.Sprintf("%q is not a valid ClusterRole name", a.Role), "list the roles: kubectl get clusterroles")
+			v.add(entry.Child("role"), fmt.Sprintf("%q is not a valid ClusterRole name", a.Role), remedy.Do("list the roles").Run("kubectl", "get", "clusterroles"))
 		}
 		if len(a.Users)+len(a.Groups) == 0 {
-			v.add(entry, "the role has no subjects", "add users or groups")
+			v.add(entry, "the role has no subjects", remedy.Do("add users or groups"))
 		}
 		for n, group := range a.Groups {
 			if group == "system:unauthenticated" {
-				v.add(entry.Child("groups").Index(n), "would grant the role to unauthenticated clients", "use a group of authenticated users")
+				v.add(entry.Child("groups").Index(n), "would grant the role to unauthenticated clients", remedy.Do("use a group of authenticated users"))
 			}
 		}
 		for n, name := range a.Namespaces {

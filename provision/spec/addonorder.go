@@ -66,7 +66,7 @@ func (v *validator) checkAddonOrder() {
 	for _, e := range entries {
 		for i, name := range e.After {
 			if !slices.Contains(names, name) {
-				v.add(e.path.Child("after").Index(i), fmt.Sprintf("unknown add-on %q; the spec has: %s", name, strings.Join(names, ", ")), "")
+				v.add(e.path.Child("after").Index(i), fmt.Sprintf("unknown add-on %q; the spec has: %s", name, strings.Join(names, ", ")), nil)
 			}
 		}
 	}
@@ -80,5 +80,5 @@ func (v *validator) checkAddonOrder() {
 		cycle = append(cycle, e.Name)
 	}
 	cycle = append(cycle[slices.Index(cycle, e.Name):], e.Name)
-	v.add(e.path.Child("after"), "forms a cycle: "+strings.Join(cycle, " after "), "")
+	v.add(e.path.Child("after"), "forms a cycle: "+strings.Join(cycle, " after "), nil)
 }

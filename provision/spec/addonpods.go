@@ -88,10 +88,10 @@ func (v *validator) checkAddonPods() {
 			continue
 		}
 		if !row.enabled { // A base can have settings for an add-on that only some clusters enable.
-			v.warn(path, "has no effect, because the add-on is not enabled", "")
+			v.warn(path, "has no effect, because the add-on is not enabled", nil)
 		}
 		if row.field == "dnsCache" && len(s.NodeSelector)+len(s.Tolerations) > 0 {
-			v.add(path, "accepts only resources, because the cache must run on every node", "")
+			v.add(path, "accepts only resources, because the cache must run on every node", nil)
 		}
 		v.checkPodResources(path.Child("resources"), s.Resources)
 		for _, key := range slices.Sorted(maps.Keys(s.NodeSelector)) {
@@ -105,7 +105,7 @@ func (v *validator) checkAddonPods() {
 
 func (v *validator) checkKeyAndValue(path *field.Path, key, value string) {
 	if problems := append(content.IsLabelKey(key), content.IsLabelValue(value)...); len(problems) > 0 {
-		v.add(path, "is not a valid key and value: "+problems[0], "")
+		v.add(path, "is not a valid key and value: "+problems[0], nil)
 	}
 }
 
@@ -115,13 +115,13 @@ func (v *validator) checkPodResources(path *field.Path, r PodResources) {
 		for _, name := range slices.Sorted(maps.Keys(texts)) {
 			switch q, err := resource.ParseQuantity(texts[name]); {
 			case !slices.Contains([]string{"cpu", "memory", "ephemeral-storage"}, name):
-				v.add(path.Child(list).Key(name), "is not cpu, memory or ephemeral-storage", "")
+				v.add(path.Child(list).Key(name), "is not cpu, memory or ephemeral-storage", nil)
 			case err != nil || q.Sign() < 0:
-				v.add(path.Child(list).Key(name), "is not a quantity, such as 100m or 512Mi", "")
+				v.add(path.Child(list).Key(name), "is not a quantity, such as 100m or 512Mi", nil)
 			case name != "cpu" && !q.IsZero() && q.Value() < 1<<20:
-				v.add(path.Child(list).Key(name), "is less than 1Mi; the suffix m means thousandths of a byte", "")
+				v.add(path.Child(list).Key(name), "is less than 1Mi; the suffix m means thousandths of a byte", nil)
 			case name == "cpu" && list == "requests" && q.Value() > 256:
-				v.add(path.Child(list).Key(name), "is more than 256 cores; the suffix m means thousandths of a core", "")
+				v.add(path.Child(list).Key(name), "is more than 256 cores; the suffix m means thousandths of a core", nil)
 			default:
 				out[name] = q
 			}
@@ -131,7 +131,7 @@ func (v *validator) checkPodResources(path *field.Path, r PodResources) {
 	requests, limits := parse("requests", r.Requests), parse("limits", r.Limits)
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		if request := requests[name]; request.Cmp(limits[name]) > 0 {
-			v.add(path.Child("requests").Key(name), "exceeds the limit of "+r.Limits[name], "")
+			v.add(path.Child("requests").Key(name), "exceeds the limit of "+r.Limits[name], nil)
 		}
 	}
 }

@@ -141,7 +141,7 @@ func (v *validator) checkAddons() {
 		v.checkNamespace(path.Child("namespace"), m.Namespace)
 		v.checkAddonLevel(path, m.Namespace, m.PodSecurity)
 		if strings.Contains(m.Path, "://") {
-			v.blockUp(path.Child("path"), "is a URL, but manifests are read only from local files", "download the file, and name its path")
+			v.blockUp(path.Child("path"), "is a URL, but manifests are read only from local files", remedy.Do("download the file, and name its path"))
 		}
 	}
 	for i, c := range a.Charts {
@@ -166,14 +166,14 @@ func (v *validator) checkAddons() {
 
 func (v *validator) checkSecretValue(chart *field.Path, value, variable string) {
 	if !variableName.MatchString(variable) {
-		v.add(chart.Child("secretValues").Key(value), "must be set to the name of an environment variable", "specify the variable's name, not its value")
+		v.add(chart.Child("secretValues").Key(value), "must be set to the name of an environment variable", remedy.Do("specify the variable's name, not its value"))
 	}
 }
 
 func (v *validator) checkAddonLevel(path *field.Path, namespace, level string) {
 	if first := v.c.AllAddons().PodSecurityLevels()[namespace]; level != "" && level != first {
 		v.add(path.Child("podSecurity"), fmt.Sprintf("conflicts with an earlier add-on, which sets level %q for namespace %s", first, namespace),
-			"use the same level for all add-ons in that namespace")
+			remedy.Do("use the same level for all add-ons in that namespace"))
 	}
 }
 
@@ -186,24 +186,24 @@ func (v *validator) checkChartSource(path *field.Path, c Chart) {
 	case c.Repo != "":
 		v.checkURL(path.Child("repo"), c.Repo, "https", "http", "oci")
 		if strings.ContainsAny(c.Chart, "/:") {
-			v.add(path.Child("chart"), fmt.Sprintf(`must be a chart name without "/" or ":" when repo is set, got %q`, c.Chart), "")
+			v.add(path.Child("chart"), fmt.Sprintf(`must be a chart name without "/" or ":" when repo is set, got %q`, c.Chart), nil)
 		}
 	case c.IsRemote():
 		v.checkURL(path.Child("chart"), c.Chart, "https", "http", "oci")
 	case c.Credentials != nil:
-		v.add(path.Child("credentials"), "cannot be used with a local chart", "")
+		v.add(path.Child("credentials"), "cannot be used with a local chart", nil)
 	}
 	switch {
 	case c.Version == "" && (c.Repo != "" || untagged && c.Digest == ""):
-		v.add(path.Child("chart"), "a remote chart needs a version", "")
+		v.add(path.Child("chart"), "a remote chart needs a version", nil)
 	case c.Version == "":
 	case c.Repo == "" && !untagged:
-		v.add(path.Child("version"), "can be used only with \"repo\" or with an untagged oci:// chart", "")
+		v.add(path.Child("version"), "can be used only with \"repo\" or with an untagged oci:// chart", nil)
 	case !exactVersion.MatchString(c.Version):
-		v.add(path.Child("version"), fmt.Sprintf("must be an exact version such as 1.4.2, got %q", c.Version), "")
+		v.add(path.Child("version"), fmt.Sprintf("must be an exact version such as 1.4.2, got %q", c.Version), nil)
 	}
 	if c.CAPath != "" && !c.IsRemote() {
-		v.add(path.Child("caPath"), "cannot be used with a local chart", "")
+		v.add(path.Child("caPath"), "cannot be used with a local chart", nil)
 	}
 	if c.Credentials != nil {
 		v.checkCredentials(path.Child("credentials"), *c.Credentials)
@@ -215,20 +215,20 @@ var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 func (v *validator) checkNamespace(path *field.Path, name string) {
 	for _, problem := range content.IsDNS1123Label(name) {
-		v.add(path, problem, "")
+		v.add(path, problem, nil)
 	}
 }
 
 func (v *validator) checkDNSZones(path *field.Path, zones map[string][]string) {
 	for zone, servers := range zones {
 		if problems := content.IsDNS1123Subdomain(strings.ToLower(zone)); len(problems) > 0 {
-			v.add(path.Key(zone), fmt.Sprintf("%q is not a DNS name", zone), "")
+			v.add(path.Key(zone), fmt.Sprintf("%q is not a DNS name", zone), nil)
 		}
 		if own := v.c.Spec.Network.ClusterDomain; strings.HasSuffix("."+strings.ToLower(zone), "."+own) {
-			v.add(path.Key(zone), "is inside the cluster domain", remedy.Textf("use a zone outside %s", own))
+			v.add(path.Key(zone), "is inside the cluster domain", remedy.Do("use a zone outside %s", own))
 		}
 		if len(servers) == 0 {
-			v.add(path.Key(zone), "must list at least one server", "")
+			v.add(path.Key(zone), "must list at least one server", nil)
 		}
 		v.checkServers(path.Key(zone), servers)
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -41,7 +43,7 @@ func (v *validator) checkAddresses() {
 				continue
 			}
 			if r.Contains(a.Addr) && !v.inKubeadmServiceRange(r, a.Addr) {
-				v.add(a.path, fmt.Sprintf("%s is inside %s", a.Addr, v.nameRange(r)), "use another address, or change that range to exclude this address")
+				v.add(a.path, fmt.Sprintf("%s is inside %s", a.Addr, v.nameRange(r)), remedy.Do("use another address, or change that range to exclude this address"))
 			}
 		}
 	}
@@ -94,7 +96,7 @@ func (v *validator) addOverlap(a, b addressRange) {
 	if !v.isSet(b.path) {
 		a, b = b, a
 	}
-	v.add(b.path, fmt.Sprintf("%s overlaps %s", b.Prefix, v.nameRange(a)), "choose ranges that do not overlap")
+	v.add(b.path, fmt.Sprintf("%s overlaps %s", b.Prefix, v.nameRange(a)), remedy.Do("choose ranges that do not overlap"))
 }
 
 // nameRange names a range in a message: spec.network.serviceCIDR (10.96.0.0/16 by default).
@@ -133,10 +135,10 @@ func (v *validator) checkFamilies(ranges []addressRange) {
 func (v *validator) addFamily(path *field.Path, value fmt.Stringer, pods addressRange) {
 	if !v.isSet(path) {
 		v.add(pods.path, fmt.Sprintf("%s is not in the same IP family as %s (the default for %s)", pods.Prefix, value, path),
-			"set both fields to IPv4 ranges or both to IPv6 ranges")
+			remedy.Do("set both fields to IPv4 ranges or both to IPv6 ranges"))
 		return
 	}
-	v.add(path, fmt.Sprintf("%s is not in the same IP family as %s", value, v.nameRange(pods)), "use only IPv4 or only IPv6 for pods, services and hosts")
+	v.add(path, fmt.Sprintf("%s is not in the same IP family as %s", value, v.nameRange(pods)), remedy.Do("use only IPv4 or only IPv6 for pods, services and hosts"))
 }
 
 // clusterAddressPath is the field that ClusterAddress reads.
@@ -189,7 +191,7 @@ func (v *validator) checkClusterAddresses() {
 			}
 			p := clusterAddressPath(h, path)
 			if a.IsLoopback() || a.IsLinkLocalUnicast() && a.Zone() == "" {
-				v.add(p, fmt.Sprintf("%s is not reachable from other hosts", a), "to use another address for cluster traffic, set this host's privateAddress field")
+				v.add(p, fmt.Sprintf("%s is not reachable from other hosts", a), remedy.Do("to use another address for cluster traffic, set this host's privateAddress field"))
 			}
 			seen.add(a.String(), p, "the cluster address %s")
 		}
@@ -201,14 +203,14 @@ func (v *validator) checkPrivateAddress(path *field.Path, list string) {
 	for text := range strings.SplitSeq(list, ",") {
 		a, err := netip.ParseAddr(text)
 		if err != nil {
-			v.add(path, fmt.Sprintf("must be an IP address, got %q", text), "")
+			v.add(path, fmt.Sprintf("must be an IP address, got %q", text), nil)
 			return
 		}
 		if err := checkAddress(a); err != nil {
-			v.add(path, err.Error(), "")
+			v.add(path, err.Error(), nil)
 		}
 		if slices.Contains(families, Family(a)) {
-			v.add(path, fmt.Sprintf("has two %s addresses, but only one of each family is allowed", Family(a)), "")
+			v.add(path, fmt.Sprintf("has two %s addresses, but only one of each family is allowed", Family(a)), nil)
 			return
 		}
 		families = append(families, Family(a))
@@ -317,7 +319,7 @@ func LoadAll(paths []string) []Loaded {
 func (v *validator) checkTwin(other *validator) {
 	if v.c.Metadata.Name == other.c.Metadata.Name {
 		path := field.NewPath("metadata", "name")
-		v.add(path, fmt.Sprintf("%s is also the name of the cluster in %s", v.c.Metadata.Name, other.placeOf(path)), "give each cluster a unique name")
+		v.add(path, fmt.Sprintf("%s is also the name of the cluster in %s", v.c.Metadata.Name, other.placeOf(path)), remedy.Do("give each cluster a unique name"))
 	}
 }
 
@@ -332,7 +334,7 @@ func (v *validator) checkPeer(peer *validator) {
 	if !slices.Contains(v.c.Spec.Peers, peer.c.Metadata.Name) && !slices.Contains(peer.c.Spec.Peers, v.c.Metadata.Name) {
 		return
 	}
-	const suggestion = "choose ranges that do not overlap"
+	var suggestion = remedy.Do("choose ranges that do not overlap")
 	theirs := func(path *field.Path) string {
 		return fmt.Sprintf("peer cluster %s (%s: %s)", peer.c.Metadata.Name, peer.placeOf(path), path)
 	}
@@ -364,7 +366,7 @@ func (v *validator) checkPeerHosts(peer *validator, theirs func(*field.Path) str
 		for b, there := range peer.c.hosts() {
 			if a.ClusterAddress().IsValid() && a.ClusterAddress() == b.ClusterAddress() {
 				v.add(at.Child("address"), fmt.Sprintf("%s is also used by %s", a.ClusterAddress(), theirs(there.Child("address"))),
-					"remove the host from one of the clusters")
+					remedy.Do("remove the host from one of the clusters"))
 			}
 		}
 	}

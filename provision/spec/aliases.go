@@ -7,6 +7,8 @@ import (
 	"io"
 	"math"
 
+	"clusterctl/provision/remedy"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -32,7 +34,7 @@ const (
 // to that library.
 func CheckAliases(path string, text []byte) error {
 	if countIndicators(text) > maxIndicators {
-		return &Error{Path: path, Problems: []Problem{{Suggestion: "divide it into several files",
+		return &Error{Path: path, Problems: []Problem{{Suggestion: remedy.Do("divide it into several files"),
 			Message: fmt.Sprintf("the file has too many values: more than %d million of the characters %q", maxIndicators/1_000_000, indicators)}}}
 	}
 	roots, _ := parseAll(text)
@@ -71,14 +73,14 @@ func checkAliases(roots []*yaml.Node, maxKeys int) (problems []Problem) {
 		if depth > maxDepth && problems == nil {
 			problems = []Problem{{Line: n.Line, Column: n.Column, Message: fmt.Sprintf("values are nested more than %d levels deep", maxDepth)}}
 		} else if n.Kind == yaml.MappingNode && len(n.Content)/2 > maxKeys && problems == nil {
-			problems = []Problem{{Line: n.Line, Column: n.Column, Message: fmt.Sprintf("a mapping has more than %d keys", maxKeys), Suggestion: "if these are chart values, move them to a values file"}}
+			problems = []Problem{{Line: n.Line, Column: n.Column, Message: fmt.Sprintf("a mapping has more than %d keys", maxKeys), Suggestion: remedy.Do("if these are chart values, move them to a values file")}}
 		}
 		if n.Kind == yaml.AliasNode && problems == nil {
 			size, complete := anchors[n.Alias]
 			if added += size; !complete {
 				problems = []Problem{{Line: n.Line, Column: n.Column, Message: "a YAML anchor contains an alias to itself"}}
 			} else if added > maxAliasSize {
-				problems = []Problem{{Line: n.Line, Column: n.Column, Suggestion: "use fewer aliases",
+				problems = []Problem{{Line: n.Line, Column: n.Column, Suggestion: remedy.Do("use fewer aliases"),
 					Message: fmt.Sprintf("YAML aliases (*name) expand to too much data: more than %d MiB", maxAliasSize>>20)}}
 			}
 			return size

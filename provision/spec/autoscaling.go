@@ -113,11 +113,11 @@ func (v *validator) checkAutoscaling() {
 		}
 	}
 	if n := len(v.c.AutoscaledHosts()); n > maxAutoscaled {
-		v.warn(at("workers"), fmt.Sprintf("%d hosts are autoscaled, but the autoscaler's ConfigMap holds only about %d", n, maxAutoscaled), "")
+		v.warn(at("workers"), fmt.Sprintf("%d hosts are autoscaled, but the autoscaler's ConfigMap holds only about %d", n, maxAutoscaled), nil)
 	}
 	for h, path := range v.c.hosts() {
 		if _, autoscaled := v.c.Autoscaled(h.Name); autoscaled && h.Power == nil {
-			v.add(path.Child("power"), "is required, because the autoscaler starts and stops this host", "set power.start to a command that powers the host on")
+			v.add(path.Child("power"), "is required, because the autoscaler starts and stops this host", remedy.Do("set power.start to a command that powers the host on"))
 		}
 		if h.Power != nil {
 			v.checkPowerCommand(path.Child("power", "start"), h.Power.Start)
@@ -129,25 +129,25 @@ func (v *validator) checkAutoscaling() {
 	if s, path := v.c.Spec.Provider.VSphere, at("provider", "vsphere", "autoscalerCredentials"); s != nil && s.AutoscalerCredentials != nil {
 		v.checkCredentials(path, *s.AutoscalerCredentials)
 	} else if s != nil && v.c.Autoscales() {
-		v.add(path, "is required with autoscaling, because the autoscaler logs in to vCenter", "")
+		v.add(path, "is required with autoscaling, because the autoscaler logs in to vCenter", nil)
 	}
 }
 
 func (v *validator) checkPowerCommand(path *field.Path, argv []string) {
 	v.checkCommand(path, argv)
 	if i := slices.IndexFunc(argv, func(arg string) bool { return arg == "%n" || arg == "%h" }); i >= 0 {
-		v.warn(path.Index(i), "is passed as it is, because power commands have no tokens", "read the host's name from the variable CLUSTERCTL_NODE")
+		v.warn(path.Index(i), "is passed as it is, because power commands have no tokens", remedy.Do("read the host's name from the variable CLUSTERCTL_NODE"))
 	}
 }
 
 func (v *validator) checkAutoscaledPool(poolPath *field.Path, pool WorkerPool) {
 	a, path, provider := pool.Autoscaling, poolPath.Child("autoscaling"), v.c.Spec.Provider
 	if a.Min > a.Max && a.Max > 0 {
-		v.add(path.Child("min"), fmt.Sprintf("must not exceed max (%d), got %d", a.Max, a.Min), "")
+		v.add(path.Child("min"), fmt.Sprintf("must not exceed max (%d), got %d", a.Max, a.Min), nil)
 	}
 	if provider.SSH == nil && v.isSet(poolPath.Child("replicas")) {
 		if replicas := poolPath.Child("replicas"); v.position(replicas.String()).file == v.position(path.String()).file {
-			v.add(replicas, "cannot be used with "+v.where(path), "remove this field")
+			v.add(replicas, "cannot be used with "+v.where(path), remedy.Do("remove this field"))
 		} else if v.position(replicas.String()).file == "" {
 			v.add(replicas, "cannot be used with "+v.where(path), removeInherited(pool.Name, "autoscaling"))
 		} else {
@@ -155,15 +155,15 @@ func (v *validator) checkAutoscaledPool(poolPath *field.Path, pool WorkerPool) {
 		}
 	}
 	if provider.SSH != nil && a.Max > 0 && a.Max != len(pool.Hosts) {
-		v.add(path.Child("max"), fmt.Sprintf("must equal the number of hosts in the pool (%d), got %d", len(pool.Hosts), a.Max), "")
+		v.add(path.Child("max"), fmt.Sprintf("must equal the number of hosts in the pool (%d), got %d", len(pool.Hosts), a.Max), nil)
 	}
 	if provider.Spot(pool.Name) {
-		v.add(path, "cannot be used with spot instances, which cannot be stopped and started", "set spot to false for this pool")
+		v.add(path, "cannot be used with spot instances, which cannot be stopped and started", remedy.Do("set spot to false for this pool"))
 	}
 	v.checkRolloutWait(path.Child("scaleDownAfter"), a.ScaleDownAfter, 0)
 	// Karpenter gives up on a node after 15 minutes.
 	if d := rolloutWait(a.StartTimeout); d < 10*time.Second || d > 15*time.Minute {
-		v.add(path.Child("startTimeout"), fmt.Sprintf("must be a duration from 10s to 15m, got %q", a.StartTimeout), "")
+		v.add(path.Child("startTimeout"), fmt.Sprintf("must be a duration from 10s to 15m, got %q", a.StartTimeout), nil)
 	}
 	v.checkKarpenterLabels(poolPath.Child("labels"), pool.Labels)
 	for i, h := range pool.Hosts {
@@ -171,14 +171,14 @@ func (v *validator) checkAutoscaledPool(poolPath *field.Path, pool WorkerPool) {
 	}
 }
 
-func removeInherited(pool, name string) remedy.Text {
-	return remedy.Textf("to drop the base's value, list spec.workers[%s].%s in remove", pool, name)
+func removeInherited(pool, name string) remedy.Steps {
+	return remedy.Do("to drop the base's value, list spec.workers[%s].%s in remove", pool, name)
 }
 
 func (v *validator) checkKarpenterLabels(path *field.Path, labels map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		if domain, _, _ := strings.Cut(key, "/"); strings.HasSuffix(domain, "karpenter.sh") {
-			v.add(path.Key(key), "is reserved for the autoscaler", "")
+			v.add(path.Key(key), "is reserved for the autoscaler", nil)
 		}
 	}
 }

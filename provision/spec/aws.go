@@ -61,7 +61,7 @@ func (v *validator) checkAWS() {
 // checkCloudName refuses a cluster name that would break a rule of the cloud half way through.
 func (v *validator) checkCloudName(cloud string, most int, because string) {
 	if name := v.c.Metadata.Name; len(name) > most {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at most %d characters on %s, has %d; %s", most, cloud, len(name), because), "shorten the name")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at most %d characters on %s, has %d; %s", most, cloud, len(name), because), remedy.Do("shorten the name"))
 	}
 }
 
@@ -81,13 +81,13 @@ func (v *validator) checkPoolExists(path *field.Path, name string) {
 
 func (v *validator) checkZones(path *field.Path, a *AWS) {
 	if len(a.Zones) > maxZones {
-		v.add(path, fmt.Sprintf("must list at most %d zones, got %d", maxZones, len(a.Zones)), "")
+		v.add(path, fmt.Sprintf("must list at most %d zones, got %d", maxZones, len(a.Zones)), nil)
 	}
 	zones := v.distinct()
 	for i, z := range a.Zones {
 		zones.add(z, path.Index(i), "the zone %s")
 		if !strings.HasPrefix(z, a.Region) || len(z) == len(a.Region) {
-			v.add(path.Index(i), fmt.Sprintf("%s is not a zone of region %s", z, a.Region), remedy.Textf("use a zone such as %sa", a.Region))
+			v.add(path.Index(i), fmt.Sprintf("%s is not a zone of region %s", z, a.Region), remedy.Do("use a zone such as %sa", a.Region))
 		}
 	}
 }
@@ -98,17 +98,17 @@ func (v *validator) checkAWSNetwork(path *field.Path, a *AWS) {
 	if n.VPCID == "" {
 		for _, name := range []string{"subnets", "edgeSubnetIDs"} {
 			if v.isSet(path.Child(name)) {
-				v.add(path.Child(name), "is valid only for an existing VPC", "set vpcID, or remove this field")
+				v.add(path.Child(name), "is valid only for an existing VPC", remedy.Do("set vpcID, or remove this field"))
 			}
 		}
 		if p, ok := v.checkRange(path.Child("cidr"), n.CIDR); ok && (!p.Addr().Is4() || p.Bits() < minVPCBits || p.Bits() > maxVPCBits) {
-			v.add(path.Child("cidr"), fmt.Sprintf("must be an IPv4 range between /%d and /%d, got %s", minVPCBits, maxVPCBits, p), "")
+			v.add(path.Child("cidr"), fmt.Sprintf("must be an IPv4 range between /%d and /%d, got %s", minVPCBits, maxVPCBits, p), nil)
 		}
 		return
 	}
 	for _, name := range []string{"cidr", "nat"} {
 		if v.isSet(path.Child(name)) {
-			v.add(path.Child(name), "is valid only for a new VPC", "remove either this field or vpcID")
+			v.add(path.Child(name), "is valid only for a new VPC", remedy.Do("remove either this field or vpcID"))
 		}
 	}
 	zones := map[string]bool{}
@@ -118,18 +118,18 @@ func (v *validator) checkAWSNetwork(path *field.Path, a *AWS) {
 	}
 	for _, z := range a.Zones {
 		if !zones[z] {
-			v.add(path.Child("subnets"), "requires one subnet in zone "+z, "")
+			v.add(path.Child("subnets"), "requires one subnet in zone "+z, nil)
 		}
 	}
 	if len(n.EdgeSubnetIDs) == 0 {
-		v.add(path.Child("edgeSubnetIDs"), "is required with vpcID", "list the subnets for the load balancer and the bastion")
+		v.add(path.Child("edgeSubnetIDs"), "is required with vpcID", remedy.Do("list the subnets for the load balancer and the bastion"))
 	}
 }
 
 // checkHostRange checks a range that only this cluster's hosts take addresses from.
 func (v *validator) checkHostRange(path *field.Path, text string) {
 	if p, ok := v.checkRange(path, text); ok && (!p.Addr().Is4() || p.Bits() > 28) {
-		v.add(path, fmt.Sprintf("must be an IPv4 range with at least 16 addresses (/28), got %s", p), "")
+		v.add(path, fmt.Sprintf("must be an IPv4 range with at least 16 addresses (/28), got %s", p), nil)
 	}
 }
 
@@ -149,7 +149,7 @@ func (v *validator) checkAccess(path *field.Path, a CloudAccess) {
 	v.checkPodNetworkPorts(path.Child("podNetworkPorts"), a.PodNetworkPorts)
 	for i, text := range a.SSHFrom {
 		if p, err := netip.ParsePrefix(text); err == nil && p.Bits() == 0 && v.isSet(path.Child("sshFrom")) {
-			v.add(path.Child("sshFrom").Index(i), "SSH would be open to the whole internet", "specify the address range that you connect from")
+			v.add(path.Child("sshFrom").Index(i), "SSH would be open to the whole internet", remedy.Do("specify the address range that you connect from"))
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (v *validator) checkTags(path *field.Path, tags map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		ours := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
 		if key == "Name" || slices.ContainsFunc([]string{"clusterctl", "aws:", "kubernetes.io/cluster"}, ours) {
-			v.add(path.Key(key), "is a tag reserved by clusterctl or the cloud", "choose another key")
+			v.add(path.Key(key), "is a tag reserved by clusterctl or the cloud", remedy.Do("choose another key"))
 		}
 	}
 }
@@ -174,5 +174,5 @@ func (v *validator) checkBackend(path *field.Path, text string) {
 			return
 		}
 	}
-	v.add(path, fmt.Sprintf("must be a file://, s3://, gs:// or https:// URL, got %q", text), "use a value such as s3://my-bucket")
+	v.add(path, fmt.Sprintf("must be a file://, s3://, gs:// or https:// URL, got %q", text), remedy.Do("use a value such as s3://my-bucket"))
 }

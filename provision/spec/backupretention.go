@@ -56,7 +56,7 @@ func parseAge(text string) (time.Duration, error) {
 func (v *validator) checkBackupRetention() {
 	for _, f := range v.c.Spec.Etcd.BackupRetention.fields(new(RetentionPeriods)) {
 		if _, err := parseAge(f.text); err != nil {
-			v.add(at("etcd", "backupRetention", f.name), err.Error(), "")
+			v.add(at("etcd", "backupRetention", f.name), err.Error(), nil)
 		}
 	}
 }

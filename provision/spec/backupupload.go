@@ -17,17 +17,17 @@ func (v *validator) checkBackupUpload() {
 		return
 	}
 	if u.InstanceRole == (u.AccessKeyID != "") || u.InstanceRole == (u.SecretAccessKeyPath != "") {
-		v.add(path, "requires either instanceRole or an access key (accessKeyID and secretAccessKeyPath), but not both", "")
+		v.add(path, "requires either instanceRole or an access key (accessKeyID and secretAccessKeyPath), but not both", nil)
 	}
 	if etcd.BackupBucket == nil {
-		v.add(path, "requires spec.etcd.backupBucket", "")
+		v.add(path, "requires spec.etcd.backupBucket", nil)
 	}
 	if len(v.c.Spec.State.AgeRecipients) == 0 {
-		v.add(path, "requires spec.state.ageRecipients, because uploads are always encrypted", "")
+		v.add(path, "requires spec.state.ageRecipients, because uploads are always encrypted", nil)
 	}
 	if etcd.External != nil {
-		v.add(path, "requires automatic backups, which are not available with spec.etcd.external", "")
+		v.add(path, "requires automatic backups, which are not available with spec.etcd.external", nil)
 	} else if etcd.BackupEvery == never {
-		v.add(path, "requires automatic backups, but spec.etcd.backupEvery is \"never\"", "")
+		v.add(path, "requires automatic backups, but spec.etcd.backupEvery is \"never\"", nil)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 
+	"clusterctl/provision/remedy"
+
 	"go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
@@ -36,7 +38,7 @@ func (v *validator) checkNotExtended(documents []*document) {
 	for _, d := range documents {
 		if own := len(d.layers) - 1; slices.ContainsFunc(d.layers[:own], (&layer{info: info}).is) {
 			v.add(field.NewPath("metadata", "name"), "must not be set in a base, and "+d.layers[own].path+" extends this file",
-				"move the shared settings to a file without a name, and extend that file")
+				remedy.Do("move the shared settings to a file without a name, and extend that file"))
 			return
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -301,7 +303,7 @@ func (p Provider) CloudControlled() bool {
 func (v *validator) checkAWSCloudController(path *field.Path, c AWSCloudController) {
 	endpoints := path.Child("endpoints")
 	if !*c.Enabled && v.isSet(endpoints) {
-		v.add(endpoints, "requires the cloud controller to be enabled", "remove this field, or set enabled: true")
+		v.add(endpoints, "requires the cloud controller to be enabled", remedy.Do("remove this field, or set enabled: true"))
 	}
 	services := v.distinct()
 	for i, e := range c.Endpoints {
@@ -315,14 +317,14 @@ func (v *validator) checkAWSCloudController(path *field.Path, c AWSCloudControll
 func (v *validator) checkEndpointURL(path *field.Path, text string) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || strings.ContainsAny(text, "\"\\\n #;") {
-		v.add(path, fmt.Sprintf("must be an https or http URL, got %q", text), "use a value such as https://ec2.example.com")
+		v.add(path, fmt.Sprintf("must be an https or http URL, got %q", text), remedy.Do("use a value such as https://ec2.example.com"))
 	}
 }
 
 // checkOneWord keeps out of a configuration file what would end a value there.
 func (v *validator) checkOneWord(path *field.Path, text string) {
 	if strings.ContainsAny(text, "\"\\\n #;") {
-		v.add(path, fmt.Sprintf("must be a single word, got %q", text), "")
+		v.add(path, fmt.Sprintf("must be a single word, got %q", text), nil)
 	}
 }
 
@@ -333,21 +335,21 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 	}
 	if v.c.Spec.Provider.VSphere != nil && c.Manifest == "" {
 		v.add(p, "requires \"manifest\" on vSphere, because vSphere's controller cannot run from an image alone and clusterctl needs none",
-			"remove this field; for Services of type LoadBalancer, set spec.addons.loadBalancer")
+			remedy.Do("remove this field").Then("for Services of type LoadBalancer, set spec.addons.loadBalancer"))
 	} else if c.Image != "" && c.Manifest != "" {
-		v.add(p, "must set exactly one of \"image\" and \"manifest\"", "specify the controller's image or its manifest file")
+		v.add(p, "must set exactly one of \"image\" and \"manifest\"", remedy.Do("specify the controller's image or its manifest file"))
 	}
 	if c.Image == "" && c.Manifest == "" && v.c.cannotPullFrom("registry.k8s.io") {
-		v.add(p.Child("image"), "is required with network.nat: none, because the bundle does not contain the controller's image", "")
+		v.add(p.Child("image"), "is required with network.nat: none, because the bundle does not contain the controller's image", nil)
 	}
 	if strings.ContainsAny(c.Image, " \t\n") || strings.HasPrefix(c.Image, "/") {
-		v.add(p.Child("image"), fmt.Sprintf("must be an image reference, got %q", c.Image), "use a value such as registry.example.com/cloud-controller-manager:v1.37.0")
+		v.add(p.Child("image"), fmt.Sprintf("must be an image reference, got %q", c.Image), remedy.Do("use a value such as registry.example.com/cloud-controller-manager:v1.37.0"))
 	}
 	if c.Manifest != "" && len(c.Args) > 0 {
-		v.add(p.Child("args"), "cannot be used together with \"manifest\"", "put the arguments in the manifest file, or use \"image\" instead of \"manifest\"")
+		v.add(p.Child("args"), "cannot be used together with \"manifest\"", remedy.Do("put the arguments in the manifest file, or use \"image\" instead of \"manifest\""))
 	}
 	if ext := path.Ext(c.Manifest); c.Manifest != "" && ext != ".yaml" && ext != ".yml" && ext != ".json" {
-		v.add(p.Child("manifest"), fmt.Sprintf("must be a YAML or JSON file, got %q", c.Manifest), "use a value such as cloud-controller.yaml")
+		v.add(p.Child("manifest"), fmt.Sprintf("must be a YAML or JSON file, got %q", c.Manifest), remedy.Do("use a value such as cloud-controller.yaml"))
 	}
 	v.checkArgs(p.Child("args"), CloudControllerManager, c.Args)
 }
@@ -359,7 +361,7 @@ func cloudControllerOwned() []OwnedArg {
 // checkCloudID checks the format of an optional identifier of a cloud resource.
 func (v *validator) checkCloudID(path *field.Path, text, pattern, what string) {
 	if v.isSet(path) && !regexp.MustCompile("^(?:"+pattern+")$").MatchString(text) {
-		v.add(path, fmt.Sprintf("must be %s, got %q", what, text), "")
+		v.add(path, fmt.Sprintf("must be %s, got %q", what, text), nil)
 	}
 }
 
@@ -383,7 +385,7 @@ func (v *validator) checkDNSZone(path *field.Path, pattern, what string) {
 	v.checkCloudID(path, zone, pattern, what)
 	host, port, _ := v.c.ControlPlaneEndpoint()
 	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(host, ".") || port != DefaultAPIPort {
-		v.add(path, "requires spec.controlPlane.endpoint to be a name in that zone, with port 6443", "")
+		v.add(path, "requires spec.controlPlane.endpoint to be a name in that zone, with port 6443", nil)
 	}
 }
 
@@ -391,7 +393,7 @@ func (v *validator) checkDNSZone(path *field.Path, pattern, what string) {
 func (v *validator) checkCredentialProvider(path *field.Path, enabled bool) {
 	for _, arg := range []string{"image-credential-provider-config", "image-credential-provider-bin-dir"} {
 		if _, set := v.c.Spec.Kubernetes.KubeletArgs[arg]; set && enabled {
-			v.add(path, "cannot be used with the kubelet argument "+arg, "")
+			v.add(path, "cannot be used with the kubelet argument "+arg, nil)
 		}
 	}
 }

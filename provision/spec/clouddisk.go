@@ -36,11 +36,11 @@ func (v *validator) checkAWSDisk(path *field.Path, d CloudDisk) {
 	}
 	limits, ok := awsDiskLimits(d)
 	if !ok {
-		v.add(path.Child("type"), fmt.Sprintf("must be gp3, gp2, io1 or io2, got %q", d.Type), "")
+		v.add(path.Child("type"), fmt.Sprintf("must be gp3, gp2, io1 or io2, got %q", d.Type), nil)
 		return
 	}
 	if strings.HasPrefix(d.Type, "io") && d.IOPS == 0 {
-		v.add(path.Child("iops"), "is required for "+d.Type+" disks", "")
+		v.add(path.Child("iops"), "is required for "+d.Type+" disks", nil)
 	}
 	v.checkDiskLimits(path, d.AWSType(), d, limits)
 	// EC2 reports the key ARN, so an alias or a key ID would differ in every plan.
@@ -86,10 +86,10 @@ func (v *validator) checkGCPDisk(machine *field.Path, name, machineType, diskTyp
 	}
 	if supported := gcpDiskTypes(machineType); !slices.Contains(supported, diskType) {
 		if d.Type == "" {
-			v.add(path.Child("iops"), fmt.Sprintf("requires disk type %s, which machine type %s does not support", diskType, machineType), "")
+			v.add(path.Child("iops"), fmt.Sprintf("requires disk type %s, which machine type %s does not support", diskType, machineType), nil)
 			return
 		}
-		v.add(path.Child("type"), fmt.Sprintf("machine type %s does not support disk type %q; supported disk types: %s", machineType, diskType, strings.Join(supported, ", ")), "")
+		v.add(path.Child("type"), fmt.Sprintf("machine type %s does not support disk type %q; supported disk types: %s", machineType, diskType, strings.Join(supported, ", ")), nil)
 		return
 	}
 	var limits diskLimits
@@ -98,7 +98,7 @@ func (v *validator) checkGCPDisk(machine *field.Path, name, machineType, diskTyp
 		iops := max(3000, cmp.Or(d.IOPS, 3000+6*size))
 		limits = diskLimits{iops: bounds{3000, min(160000, 500*size)}, throughput: bounds{max(140, iops/256), min(2400, iops/4)}}
 	} else if d.SizeGiB > 0 && d.SizeGiB < 10 {
-		v.add(path.Child("sizeGiB"), fmt.Sprintf("must be at least 10 for %s disks, got %d", diskType, d.SizeGiB), "")
+		v.add(path.Child("sizeGiB"), fmt.Sprintf("must be at least 10 for %s disks, got %d", diskType, d.SizeGiB), nil)
 	}
 	v.checkDiskLimits(path, diskType, d, limits)
 	v.checkCloudID(path.Child("kmsKey"), d.KMSKey, `projects/[^/]+/locations/[^/]+/keyRings/[^/]+/cryptoKeys/[^/]+`, "a Cloud KMS key name")
@@ -108,7 +108,7 @@ func (v *validator) checkGCPDisk(machine *field.Path, name, machineType, diskTyp
 func (v *validator) checkVSphereDisk(path *field.Path) {
 	for _, name := range []string{"type", "kmsKey"} {
 		if v.isSet(path.Child(name)) {
-			v.add(path.Child(name), "is not supported on vSphere", "")
+			v.add(path.Child(name), "is not supported on vSphere", nil)
 		}
 	}
 }
@@ -124,14 +124,14 @@ func (v *validator) checkDiskLimits(path *field.Path, diskType string, d CloudDi
 		case value == 0:
 		case b == bounds{}:
 			if d.Type != "" && v.isSet(path) {
-				v.add(path, "cannot be set for "+diskType+" disks", "")
+				v.add(path, "cannot be set for "+diskType+" disks", nil)
 			}
 		case value < b.min || value > b.max:
 			text := fmt.Sprintf("must be between %d and %d for this %s disk, got %d", b.min, b.max, diskType, value)
 			if !v.isSet(path) {
 				text += " (the default)"
 			}
-			v.add(path, text+": the limits depend on "+limitedBy, "")
+			v.add(path, text+": the limits depend on "+limitedBy, nil)
 		}
 	}
 	check(path.Child("iops"), d.IOPS, limits.iops, "sizeGiB")

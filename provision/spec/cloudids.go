@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -29,7 +31,7 @@ var projectInURL = regexp.MustCompile(`(?:^|/)projects/([^/]+)/`)
 func (v *validator) checkAWSIdentifiers(path *field.Path, a *AWS) {
 	v.checkCloudID(path.Child("region"), a.Region, `[a-z]+(-[a-z]+)+-\d+`, "an AWS region such as eu-central-1")
 	if otherPartition.MatchString(a.Region) {
-		v.blockUp(path.Child("region"), "is in an AWS partition that is not supported", "use a commercial, GovCloud or China region, or list your machines under the ssh provider")
+		v.blockUp(path.Child("region"), "is in an AWS partition that is not supported", remedy.Do("use a commercial, GovCloud or China region, or list your machines under the ssh provider"))
 	}
 	v.checkCloudID(path.Child("image", "id"), a.Image.ID, `(ami-[0-9a-f]+)?`, "an AMI ID")
 	network := path.Child("network")
@@ -44,7 +46,7 @@ func (v *validator) checkAWSIdentifiers(path *field.Path, a *AWS) {
 		path := machine.Child("instanceType")
 		v.checkCloudID(path, instanceType, `([a-z][-a-z0-9]*\.[-a-z0-9]+)?`, "an instance type such as m6i.large")
 		if v.isSet(path) && gravitonType.MatchString(instanceType) && image.ID == "" && strings.Contains(image.Name, "amd64") {
-			v.add(path, fmt.Sprintf("%s has Arm CPUs, but the image %s is for amd64", instanceType, image.Name), "choose an arm64 image or a type with amd64 CPUs")
+			v.add(path, fmt.Sprintf("%s has Arm CPUs, but the image %s is for amd64", instanceType, image.Name), remedy.Do("choose an arm64 image or a type with amd64 CPUs"))
 		}
 	}
 	check(path.Child("controlPlane"), a.ControlPlane.InstanceType, a.Image)
@@ -70,7 +72,7 @@ func (v *validator) checkGCPIdentifiers(path *field.Path, g *GCP) {
 	for _, part := range [][2]string{{"name", g.Network.Name}, {"subnetwork", g.Network.Subnetwork}} {
 		if match := projectInURL.FindStringSubmatch(part[1]); match != nil && match[1] != g.Project {
 			v.blockUp(path.Child("network", part[0]), "is in the project "+match[1]+", but a Shared VPC is not supported",
-				"use a network in the cluster's project, or list your machines under the ssh provider")
+				remedy.Do("use a network in the cluster's project, or list your machines under the ssh provider"))
 		}
 	}
 	v.checkCloudID(path.Child("image", "name"), g.Image.Name, name, "a lowercase image name")
@@ -79,7 +81,7 @@ func (v *validator) checkGCPIdentifiers(path *field.Path, g *GCP) {
 		path := machine.Child("machineType")
 		v.checkCloudID(path, machineType, `([a-z][a-z0-9]*(-[a-z0-9]+)+)?`, "a machine type such as n2-standard-2")
 		if v.isSet(path) && isGCPArmType(machineType) && image.Name == "" && image.Project == "debian-cloud" && !strings.HasSuffix(image.Family, "arm64") {
-			v.add(path, fmt.Sprintf("%s has Arm CPUs, but the image family %s is for amd64", machineType, image.Family), "choose an arm64 image or a type with amd64 CPUs")
+			v.add(path, fmt.Sprintf("%s has Arm CPUs, but the image family %s is for amd64", machineType, image.Family), remedy.Do("choose an arm64 image or a type with amd64 CPUs"))
 		}
 	}
 	check(path.Child("controlPlane"), g.ControlPlane.MachineType, g.Image)
@@ -101,7 +103,7 @@ var keyRegion = regexp.MustCompile(`(?::kms:|/locations/)([-a-z]+-\d+|[a-z]+-[a-
 // checkKeyRegion rejects a key in another region, which cannot encrypt the disk.
 func (v *validator) checkKeyRegion(path *field.Path, key, region string) {
 	if match := keyRegion.FindStringSubmatch(key); match != nil && match[1] != region && v.isSet(path) {
-		v.add(path, fmt.Sprintf("the key is in %s, but the disk is in %s", match[1], region), "")
+		v.add(path, fmt.Sprintf("the key is in %s, but the disk is in %s", match[1], region), nil)
 	}
 }
 
@@ -110,7 +112,7 @@ func (v *validator) checkTagCase(path *field.Path, tags map[string]string) {
 	seen := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		if other, ok := seen[strings.ToLower(key)]; ok {
-			v.add(path.Key(key), fmt.Sprintf("duplicates the tag %s: IAM ignores the case of tag keys", other), "")
+			v.add(path.Key(key), fmt.Sprintf("duplicates the tag %s: IAM ignores the case of tag keys", other), nil)
 		}
 		seen[strings.ToLower(key)] = key
 	}

@@ -138,7 +138,7 @@ func (v *validator) checkFirewall(path *field.Path, a CloudAccess) {
 	checkPorts := func(path *field.Path, ports []string) {
 		for i, text := range ports {
 			if _, err := ParseFirewallPorts(text); err != nil {
-				v.add(path.Index(i), fmt.Sprintf("must be icmp, tcp/PORT or udp/PORT, where PORT is a number or a range from 1 to 65535, got %q", text), "")
+				v.add(path.Index(i), fmt.Sprintf("must be icmp, tcp/PORT or udp/PORT, where PORT is a number or a range from 1 to 65535, got %q", text), nil)
 			}
 		}
 	}
@@ -159,13 +159,13 @@ func (v *validator) checkFirewall(path *field.Path, a CloudAccess) {
 
 func (v *validator) checkNotEmpty(path *field.Path, list []string) {
 	if v.isSet(path) && len(list) == 0 {
-		v.add(path, "must not be empty", "")
+		v.add(path, "must not be empty", nil)
 	}
 }
 
 func (v *validator) checkSourceRange(path *field.Path, text string) {
 	if p, ok := v.checkRange(path, text); ok && !p.Addr().Is4() {
-		v.add(path, fmt.Sprintf("must be an IPv4 range, got %s", p), "")
+		v.add(path, fmt.Sprintf("must be an IPv4 range, got %s", p), nil)
 	}
 }
 
@@ -178,7 +178,7 @@ func (v *validator) checkFirstBoot(path *field.Path, c CloudSettings) {
 	}
 	v.checkScript(path.Child("userData"), c.UserData)
 	if size := c.firstBootSize(); size > maxFirstBoot {
-		v.add(path.Child("userData"), fmt.Sprintf("the combined size of \"userData\" and \"packages\" must be at most %d bytes, got %d", maxFirstBoot, size), "")
+		v.add(path.Child("userData"), fmt.Sprintf("the combined size of \"userData\" and \"packages\" must be at most %d bytes, got %d", maxFirstBoot, size), nil)
 	}
 }
 
@@ -186,7 +186,7 @@ func (c CloudSettings) firstBootSize() int {
 	return len(c.UserData) + len(strings.Join(c.Packages, " "))
 }
 
-const useLiteralBlock remedy.Text = "write it as a block after |, which keeps the line breaks"
+var useLiteralBlock = remedy.Do("write it as a block after |, which keeps the line breaks")
 
 // isFolded reports whether the words of a #! line include commands. Linux passes an interpreter one argument, which only
 // "env -S" splits.
@@ -208,14 +208,14 @@ func (v *validator) checkEtcdInheritance() {
 		from := strings.Join(parts, ".")
 		if _, set := v.read.at[from]; set && !slices.ContainsFunc(v.read.blanks, func(p *field.Path) bool { return p.String() == from }) {
 			v.blockUp(empty, "is empty, so the etcd machines get the value of "+from,
-				`omit the field to use that value; for none, write [] for a list, {} for tags, or "#!/bin/sh" for a script`)
+				remedy.Do("omit the field to use that value").Then("for none, write [] for a list, {} for tags, or \"#!/bin/sh\" for a script"))
 		}
 	}
 }
 
 func (v *validator) checkScript(path *field.Path, text string) {
 	if text != "" && !strings.HasPrefix(text, "#!") {
-		v.add(path, "must be a script that starts with #!, such as #!/bin/sh", "")
+		v.add(path, "must be a script that starts with #!, such as #!/bin/sh", nil)
 	} else if first, rest, _ := strings.Cut(text, "\n"); isFolded(strings.Fields(strings.TrimPrefix(first, "#!")), rest) {
 		v.blockUp(path, "has its commands on the #! line, so the script fails; YAML joins the lines of a value that is quoted or follows >", useLiteralBlock)
 	}
@@ -225,11 +225,11 @@ func (v *validator) checkScript(path *field.Path, text string) {
 func (v *validator) checkMachineOptions(path *field.Path, a CloudAccess) {
 	for _, role := range []string{"controlPlane", "etcd"} {
 		if spot := path.Child(role, "spot"); v.isSet(spot) {
-			v.add(spot, "is supported only for workers", "")
+			v.add(spot, "is supported only for workers", nil)
 		}
 	}
 	if bastion := path.Child("bastion"); v.isSet(bastion) && a.SSH != "bastion" {
-		v.add(bastion, "requires access.ssh: bastion", "")
+		v.add(bastion, "requires access.ssh: bastion", nil)
 	}
 }
 
@@ -257,7 +257,7 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 	for prefix, resource := range map[string]string{"internal-": "load balancer", "sg-": "security group"} {
 		if strings.HasPrefix(v.c.Metadata.Name+"-", prefix) {
 			v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must not be %q or start with %q; %s names start with the cluster name, and AWS reserves that prefix",
-				strings.TrimSuffix(prefix, "-"), prefix, resource), "")
+				strings.TrimSuffix(prefix, "-"), prefix, resource), nil)
 		}
 	}
 	v.checkCredentialProvider(path.Child("ecr"), a.ECR)
@@ -277,13 +277,13 @@ const maxAWSTags = 50 - 4 // clusterctl sets up to four tags
 // checkAWSTags applies the limits of IAM and Elastic Load Balancing, which are stricter than those of EC2.
 func (v *validator) checkAWSTags(path *field.Path, tags map[string]string) {
 	if len(tags) > maxAWSTags {
-		v.add(path, fmt.Sprintf("must have at most %d tags, has %d", maxAWSTags, len(tags)), "")
+		v.add(path, fmt.Sprintf("must have at most %d tags, has %d", maxAWSTags, len(tags)), nil)
 	}
 	const char = `^[\p{L}\p{Z}\p{N}_.:/=+\-@]`
 	key, value := regexp.MustCompile(char+`{1,128}$`), regexp.MustCompile(char+`{0,256}$`)
 	for _, k := range slices.Sorted(maps.Keys(tags)) {
 		if !key.MatchString(k) || !value.MatchString(tags[k]) {
-			v.add(path.Key(k), "AWS tags may contain only letters, digits, spaces and the symbols _.:/=+-@ (maximum length: 128 for keys, 256 for values)", "")
+			v.add(path.Key(k), "AWS tags may contain only letters, digits, spaces and the symbols _.:/=+-@ (maximum length: 128 for keys, 256 for values)", nil)
 		}
 	}
 }
@@ -291,7 +291,7 @@ func (v *validator) checkAWSTags(path *field.Path, tags map[string]string) {
 func (v *validator) checkAWSRole(path *field.Path, r AWSRole) {
 	v.checkCloudID(path.Child("instanceProfile"), r.InstanceProfile, `[\w+=,.@-]{1,128}`, "the name of an instance profile")
 	if r.InstanceProfile != "" && (len(r.PolicyARNs) > 0 || r.InlinePolicy != "") {
-		v.add(path.Child("instanceProfile"), "cannot be used with policyARNs or inlinePolicy", "")
+		v.add(path.Child("instanceProfile"), "cannot be used with policyARNs or inlinePolicy", nil)
 	}
 	policies := v.distinct()
 	for i, arn := range r.PolicyARNs {
@@ -300,11 +300,11 @@ func (v *validator) checkAWSRole(path *field.Path, r AWSRole) {
 	}
 	var policy struct{ Statement json.RawMessage }
 	if r.InlinePolicy != "" && (json.Unmarshal([]byte(r.InlinePolicy), &policy) != nil || policy.Statement == nil) {
-		v.add(path.Child("inlinePolicy"), "must be a JSON policy document with a \"Statement\" element", "")
+		v.add(path.Child("inlinePolicy"), "must be a JSON policy document with a \"Statement\" element", nil)
 	}
 	const maxInlinePolicy = 10240 // IAM does not count whitespace
 	if size := utf8.RuneCountInString(strings.Join(strings.Fields(r.InlinePolicy), "")); size > maxInlinePolicy {
-		v.add(path.Child("inlinePolicy"), fmt.Sprintf("must have at most %d characters (not counting whitespace), has %d", maxInlinePolicy, size), "")
+		v.add(path.Child("inlinePolicy"), fmt.Sprintf("must have at most %d characters (not counting whitespace), has %d", maxInlinePolicy, size), nil)
 	}
 }
 
@@ -320,7 +320,7 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 	bastion := g.BastionMachine()
 	v.checkGCPDisk(path.Child("bastion"), "rootDisk", bastion.MachineType, bastion.RootDiskType(), bastion.RootDisk)
 	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP; it is part of the service account name %s-cp, which needs at least 6", name), "")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP; it is part of the service account name %s-cp, which needs at least 6", name), nil)
 	}
 	v.checkGCPAccount(path.Child("iam", "controlPlane"), g.IAM.ControlPlane)
 	v.checkGCPAccount(path.Child("iam", "workers"), g.IAM.Workers)
@@ -330,7 +330,7 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 func (v *validator) checkGCPAccount(path *field.Path, account GCPAccount) {
 	v.checkGCPEmail(path.Child("serviceAccount"), account.ServiceAccount)
 	if account.ServiceAccount != "" && len(account.Roles) > 0 {
-		v.add(path.Child("serviceAccount"), "cannot be set together with \"roles\"", "")
+		v.add(path.Child("serviceAccount"), "cannot be set together with \"roles\"", nil)
 	}
 	v.checkGCPRoles(path.Child("roles"), account.Roles)
 }
@@ -349,6 +349,6 @@ func (v *validator) checkGCPRoles(path *field.Path, names []string) {
 
 func (v *validator) checkWorkerAccount(path *field.Path, g *GCP, account GCPAccount) {
 	if email := account.ServiceAccount; email != "" && email == g.IAM.ControlPlane.ServiceAccount {
-		v.add(path.Child("serviceAccount"), "must differ from the control plane's account: firewall rules select hosts by service account", "")
+		v.add(path.Child("serviceAccount"), "must differ from the control plane's account: firewall rules select hosts by service account", nil)
 	}
 }

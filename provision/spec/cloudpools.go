@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -147,7 +149,7 @@ func (c *Cluster) AWSRoleName(name, kind string) string {
 
 func (v *validator) checkAWSRoleName(path *field.Path, name, kind string) {
 	if role := v.c.AWSRoleName(name, kind); len(role) > 64 {
-		v.add(path, fmt.Sprintf("is too long: the IAM role name %s has %d characters (maximum 64)", role, len(role)), "")
+		v.add(path, fmt.Sprintf("is too long: the IAM role name %s has %d characters (maximum 64)", role, len(role)), nil)
 	}
 }
 
@@ -168,7 +170,7 @@ var mountPathPattern = regexp.MustCompile(`^/[-\w./]+$`)
 
 func (v *validator) checkDataDisks(list *field.Path, disks []DataDisk) {
 	if len(disks) > MaxDataDisks {
-		v.add(list, fmt.Sprintf("must list at most %d disks, got %d", MaxDataDisks, len(disks)), "")
+		v.add(list, fmt.Sprintf("must list at most %d disks, got %d", MaxDataDisks, len(disks)), nil)
 	}
 	names := v.distinct()
 	for i, d := range disks {
@@ -176,18 +178,18 @@ func (v *validator) checkDataDisks(list *field.Path, disks []DataDisk) {
 		names.add(d.Name, disk.Child("name"), "the disk name %s")
 		v.checkCloudID(disk.Child("name"), d.Name, `[a-z0-9]{1,11}`, "up to 11 lowercase letters and digits")
 		if d.SizeGiB == 0 {
-			v.add(disk.Child("sizeGiB"), "is required", "")
+			v.add(disk.Child("sizeGiB"), "is required", nil)
 		}
 		mount := disk.Child("mountPath")
 		reserved := firstMatch(reservedDirectories(), func(dir string) bool { return overlaps(dir, d.MountPath) })
 		other := slices.IndexFunc(disks[:i], func(o DataDisk) bool { return o.MountPath != "" && overlaps(o.MountPath, d.MountPath) })
 		switch {
 		case !mountPathPattern.MatchString(d.MountPath) || path.Clean(d.MountPath) != d.MountPath:
-			v.add(mount, fmt.Sprintf("must be an absolute path such as /mnt/data, without spaces or a final slash, got %q", d.MountPath), "")
+			v.add(mount, fmt.Sprintf("must be an absolute path such as /mnt/data, without spaces or a final slash, got %q", d.MountPath), nil)
 		case reserved != "":
-			v.add(mount, fmt.Sprintf("overlaps %s, which holds data of the cluster or the system", reserved), "mount the disk in a directory of its own, such as /mnt/data")
+			v.add(mount, fmt.Sprintf("overlaps %s, which holds data of the cluster or the system", reserved), remedy.Do("mount the disk in a directory of its own, such as /mnt/data"))
 		case other >= 0:
-			v.add(mount, "overlaps "+v.where(list.Index(other).Child("mountPath")), "")
+			v.add(mount, "overlaps "+v.where(list.Index(other).Child("mountPath")), nil)
 		}
 	}
 }
@@ -201,7 +203,7 @@ func (v *validator) checkPoolSettings(path *field.Path, shared CloudSettings, p 
 		own += bytesPerDisk + len(d.MountPath)
 	}
 	if size := own + shared.firstBootSize(); own > 0 && size > maxFirstBoot {
-		v.add(path.Child("userData"), fmt.Sprintf("the scripts, packages and data disks of these hosts need %d bytes of user data (maximum %d)", size, maxFirstBoot), "")
+		v.add(path.Child("userData"), fmt.Sprintf("the scripts, packages and data disks of these hosts need %d bytes of user data (maximum %d)", size, maxFirstBoot), nil)
 	}
 }
 
@@ -212,12 +214,12 @@ func (v *validator) checkZonalPool(path *field.Path, shared CloudSettings, p Zon
 	for i, zone := range p.Zones {
 		zones.add(zone, path.Child("zones").Index(i), "the zone %s")
 		if !slices.Contains(all, zone) {
-			v.add(path.Child("zones").Index(i), fmt.Sprintf("%s is not one of the cluster's zones (%s)", zone, strings.Join(all, ", ")), "append it to the provider's zones, or choose one of them")
+			v.add(path.Child("zones").Index(i), fmt.Sprintf("%s is not one of the cluster's zones (%s)", zone, strings.Join(all, ", ")), remedy.Do("append it to the provider's zones, or choose one of them"))
 		}
 	}
 	tags := maps.Collect(maps.All(shared.Tags))
 	if maps.Copy(tags, p.Tags); len(p.Tags) > 0 && len(tags) > maxTags {
-		v.add(path.Child("tags"), fmt.Sprintf("must have at most %d entries together with the provider's tags, has %d", maxTags, len(tags)), "")
+		v.add(path.Child("tags"), fmt.Sprintf("must have at most %d entries together with the provider's tags, has %d", maxTags, len(tags)), nil)
 	}
 }
 
@@ -229,7 +231,7 @@ func (v *validator) checkAWSPool(path *field.Path, a *AWS, p AWSPool) {
 	for i, d := range p.DataDisks {
 		v.checkAWSDisk(path.Child("dataDisks").Index(i), d.CloudDisk)
 		if slices.ContainsFunc(p.DataDisks[:i], func(o DataDisk) bool { return o.SizeGiB == d.SizeGiB }) && !strings.HasPrefix(cmp.Or(p.Image.ID, p.Image.Name), "debian-") {
-			v.warn(path.Child("dataDisks").Index(i).Child("sizeGiB"), "equals the size of another disk, so the first boot fails unless the image has Amazon's udev rules", "give each disk a different size")
+			v.warn(path.Child("dataDisks").Index(i).Child("sizeGiB"), "equals the size of another disk, so the first boot fails unless the image has Amazon's udev rules", remedy.Do("give each disk a different size"))
 		}
 	}
 	for i, id := range p.AdditionalSecurityGroups {
@@ -261,7 +263,7 @@ func (v *validator) checkGCPPools(list *field.Path, g *GCP) {
 		for j, d := range p.DataDisks {
 			v.checkGCPDisk(path, fmt.Sprintf("dataDisks[%d]", j), p.MachineType, d.Type, d.CloudDisk)
 			if name := v.c.HostName(p.Name, 999) + "-" + d.Label(); len(name) > 63 {
-				v.add(path.Child("dataDisks").Index(j).Child("name"), fmt.Sprintf("is too long: the disk name %s has %d characters (maximum 63)", name, len(name)), "")
+				v.add(path.Child("dataDisks").Index(j).Child("name"), fmt.Sprintf("is too long: the disk name %s has %d characters (maximum 63)", name, len(name)), nil)
 			}
 		}
 		if p.IAM == nil {
@@ -270,7 +272,7 @@ func (v *validator) checkGCPPools(list *field.Path, g *GCP) {
 		v.checkGCPAccount(path.Child("iam"), *p.IAM)
 		v.checkWorkerAccount(path.Child("iam"), g, *p.IAM)
 		if accounts[cmp.Or(p.IAM.ServiceAccount, p.Name)] = true; len(accounts) > maxAccounts {
-			v.add(path.Child("iam"), fmt.Sprintf("pools can have at most %d different service accounts, because firewall rules list them", maxAccounts), "")
+			v.add(path.Child("iam"), fmt.Sprintf("pools can have at most %d different service accounts, because firewall rules list them", maxAccounts), nil)
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -100,21 +102,21 @@ func (v *validator) checkCloudStorage() {
 	switch {
 	case !v.c.UsesCloudStorage():
 		if v.isSet(path) {
-			v.add(path, "requires spec.addons.storage: cloud", "")
+			v.add(path, "requires spec.addons.storage: cloud", nil)
 		}
 		return
 	case p.Cloud() == nil:
-		v.add(at("addons", "storage"), "\"cloud\" requires the provider aws, gcp or vsphere", "")
+		v.add(at("addons", "storage"), "\"cloud\" requires the provider aws, gcp or vsphere", nil)
 		return
 	}
 	if s.Registry != "" && (!registryPrefix.MatchString(s.Registry) || !explicitRegistry.MatchString(s.Registry)) {
-		v.add(path.Child("registry"), fmt.Sprintf("must be a registry host with an optional path, such as registry.example.com/mirror, got %q", s.Registry), "")
+		v.add(path.Child("registry"), fmt.Sprintf("must be a registry host with an optional path, such as registry.example.com/mirror, got %q", s.Registry), nil)
 	}
 	if s.DriverVersion != "" && !driverTag.MatchString(s.DriverVersion) {
-		v.add(path.Child("driverVersion"), fmt.Sprintf("must be an image tag, such as v1.2.3, got %q", s.DriverVersion), "")
+		v.add(path.Child("driverVersion"), fmt.Sprintf("must be an image tag, such as v1.2.3, got %q", s.DriverVersion), nil)
 	}
 	if s.Registry == "" && v.c.cannotPullFrom(v.c.storageRegistry()) {
-		v.add(path.Child("registry"), "is required with network.nat: none, because the bundle does not contain the CSI driver's images", "")
+		v.add(path.Child("registry"), "is required with network.nat: none, because the bundle does not contain the CSI driver's images", nil)
 	}
 	if p.VSphere != nil {
 		v.checkVSphereStorage(path, s)
@@ -122,7 +124,7 @@ func (v *validator) checkCloudStorage() {
 	}
 	for _, name := range []string{"credentials", "storagePolicy"} {
 		if v.isSet(path.Child(name)) {
-			v.add(path.Child(name), "is supported only on vSphere", "")
+			v.add(path.Child(name), "is supported only on vSphere", nil)
 		}
 	}
 	diskType := v.c.VolumeType()
@@ -133,7 +135,7 @@ func (v *validator) checkCloudStorage() {
 	for _, machineType := range v.c.gcpWorkloadMachines() {
 		if supported := gcpDiskTypes(machineType); !slices.Contains(supported, diskType) {
 			v.add(path.Child("type"), fmt.Sprintf("machine type %s cannot attach %q volumes, only %s", machineType, diskType, strings.Join(supported, ", ")),
-				"choose a type that all nodes without taints support, or taint the pools of this machine type")
+				remedy.Do("choose a type that all nodes without taints support, or taint the pools of this machine type"))
 			return
 		}
 	}
@@ -161,14 +163,14 @@ func (p Provider) Isolated() bool {
 
 func (v *validator) checkVSphereStorage(path *field.Path, s CloudStorage) {
 	if s.Type != "" {
-		v.add(path.Child("type"), "is not supported on vSphere", "")
+		v.add(path.Child("type"), "is not supported on vSphere", nil)
 	}
 	if s.Credentials == nil {
-		v.add(path.Child("credentials"), "is required on vSphere, because the CSI driver logs in to vCenter", "")
+		v.add(path.Child("credentials"), "is required on vSphere, because the CSI driver logs in to vCenter", nil)
 		return
 	}
 	v.checkCredentials(path.Child("credentials"), *s.Credentials)
 	if name := s.Credentials.Username; name != "" && !qualifiedUser.MatchString(name) {
-		v.add(path.Child("credentials", "username"), fmt.Sprintf("must include the domain, such as csi@vsphere.local, got %q", name), "")
+		v.add(path.Child("credentials", "username"), fmt.Sprintf("must include the domain, such as csi@vsphere.local, got %q", name), nil)
 	}
 }

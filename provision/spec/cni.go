@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/provision/remedy"
+
 	"github.com/hashicorp/go-version"
 )
 
@@ -106,29 +108,29 @@ func (n Network) mayNameImages() bool {
 func (v *validator) checkCNI() {
 	n := v.c.Spec.Network
 	if len(n.Ports) > 0 && n.CNI == "flannel" {
-		v.add(at("network", "ports"), "does not apply to flannel, whose port is opened automatically", "")
+		v.add(at("network", "ports"), "does not apply to flannel, whose port is opened automatically", nil)
 	}
 	for i, text := range n.Ports {
 		if _, err := ParsePorts(text); err != nil {
-			v.add(at("network", "ports").Index(i), err.Error(), "use a value such as udp/4789")
+			v.add(at("network", "ports").Index(i), err.Error(), remedy.Do("use a value such as udp/4789"))
 		}
 	}
 	if n.CNI == "calico" && n.KubeProxy == "none" {
-		v.add(at("network", "kubeProxy"), "cannot be none with the calico preset, which does not configure the eBPF data plane", "")
+		v.add(at("network", "kubeProxy"), "cannot be none with the calico preset, which does not configure the eBPF data plane", nil)
 	}
 	if n.IsPreset() && n.NetworkPolicies == "ignore" {
-		v.add(at("network", "networkPolicies"), fmt.Sprintf("cannot be ignore, because %s enforces NetworkPolicies", n.CNI), "")
+		v.add(at("network", "networkPolicies"), fmt.Sprintf("cannot be ignore, because %s enforces NetworkPolicies", n.CNI), nil)
 	}
 	if n.IsPreset() && !n.mayNameImages() && v.c.cannotPullFrom(presetRegistry) {
 		v.add(at("network", "cni"), fmt.Sprintf("%s needs images from %s, which hosts cannot reach with network.nat: none", n.CNI, presetRegistry),
-			"add a mirror of quay.io to spec.registries, or set spec.host.imageProxy")
+			remedy.Do("add a mirror of quay.io to spec.registries, or set spec.host.imageProxy"))
 	}
 	if n.Chart == nil {
 		return
 	}
 	path, charts := at("network", "chart"), n.Charts()
 	if len(charts) == 0 {
-		v.add(path, "applies only to cilium and calico, but the CNI is "+n.CNI, "")
+		v.add(path, "applies only to cilium and calico, but the CNI is "+n.CNI, nil)
 		return
 	}
 	v.checkChartSource(path, charts[len(charts)-1])

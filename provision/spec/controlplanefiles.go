@@ -1,5 +1,7 @@
 package spec
 
+import "clusterctl/provision/remedy"
+
 // AuditWebhook is a service that receives audit events.
 type AuditWebhook struct {
 	// Kubeconfig with the webhook's URL and embedded credentials. Relative to the spec file.
@@ -13,7 +15,7 @@ func (v *validator) checkControlPlaneFiles() {
 	k := v.c.Spec.Kubernetes
 	const webhookFlag = "audit-webhook-config-file"
 	if _, set := k.APIServerArgs[webhookFlag]; set && k.AuditWebhook != nil {
-		v.add(at("kubernetes", "apiServerArgs").Key(webhookFlag), "cannot be used with spec.kubernetes.auditWebhook", "remove one of them")
+		v.add(at("kubernetes", "apiServerArgs").Key(webhookFlag), "cannot be used with spec.kubernetes.auditWebhook", remedy.Do("remove one of them"))
 	}
 	if k.SchedulerConfigPath == "" {
 		return
@@ -27,7 +29,7 @@ func (v *validator) checkControlPlaneFiles() {
 	} {
 		if _, set := k.SchedulerArgs[ignored.flag]; set {
 			v.add(at("kubernetes", "schedulerArgs").Key(ignored.flag),
-				"kube-scheduler ignores this flag when it has a configuration file; the equivalent field in "+k.SchedulerConfigPath+" is "+ignored.field, "")
+				"kube-scheduler ignores this flag when it has a configuration file; the equivalent field in "+k.SchedulerConfigPath+" is "+ignored.field, nil)
 		}
 	}
 }

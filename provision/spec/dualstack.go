@@ -77,7 +77,7 @@ func defaultIPv6Subnet(name string) string {
 func (v *validator) checkRanges(path *field.Path, list string) []netip.Prefix {
 	items := strings.Split(list, ",")
 	if len(items) > 2 {
-		v.add(path, fmt.Sprintf("must be one CIDR, or one IPv4 and one IPv6 CIDR, got %d items", len(items)), "")
+		v.add(path, fmt.Sprintf("must be one CIDR, or one IPv4 and one IPv6 CIDR, got %d items", len(items)), nil)
 		return nil
 	}
 	var out []netip.Prefix
@@ -89,7 +89,7 @@ func (v *validator) checkRanges(path *field.Path, list string) []netip.Prefix {
 		out = append(out, p)
 	}
 	if len(out) == 2 && out[0].Addr().Is4() == out[1].Addr().Is4() {
-		v.add(path, fmt.Sprintf("has two %s ranges, but dual stack needs one IPv4 and one IPv6 range", Family(out[0].Addr())), "")
+		v.add(path, fmt.Sprintf("has two %s ranges, but dual stack needs one IPv4 and one IPv6 range", Family(out[0].Addr())), nil)
 		return nil
 	}
 	return out
@@ -105,14 +105,14 @@ func isPair(list string) bool {
 func (v *validator) checkDualStack() {
 	s := v.c.Spec
 	if s.Provider.AWS != nil || s.Provider.GCP != nil || s.Provider.VSphere != nil {
-		v.add(at("network", "podCIDR"), "dual stack is supported only with the ssh and local providers", "keep only the IPv4 range in podCIDR and serviceCIDR")
+		v.add(at("network", "podCIDR"), "dual stack is supported only with the ssh and local providers", remedy.Do("keep only the IPv4 range in podCIDR and serviceCIDR"))
 		return
 	}
 	primary := s.Network.PodCIDRs()[0].Addr()
 	path := at("network", "serviceCIDR")
 	if _, err := netip.ParsePrefix(s.Network.ServiceCIDR); err == nil {
 		v.add(path, fmt.Sprintf("must have an IPv4 and an IPv6 range, because %s has both", v.where(at("network", "podCIDR"))),
-			"write two ranges, such as 10.96.0.0/16,fd00:10:96::/112")
+			remedy.Do("write two ranges, such as 10.96.0.0/16,fd00:10:96::/112"))
 	}
 	v.checkRangeOrder(path, s.Network.ServiceCIDR, primary)
 	if s.Provider.Local != nil {
@@ -131,7 +131,7 @@ func (v *validator) checkRangeOrder(path *field.Path, list string, primary netip
 
 func (v *validator) addFamilyOrder(path *field.Path, list string, primary netip.Addr) {
 	first, second, _ := strings.Cut(list, ",")
-	v.add(path, fmt.Sprintf("must list %s first, as %s does", Family(primary), v.where(at("network", "podCIDR"))), remedy.Textf("write %s,%s", second, first))
+	v.add(path, fmt.Sprintf("must list %s first, as %s does", Family(primary), v.where(at("network", "podCIDR"))), remedy.Do("write %s,%s", second, first))
 }
 
 // checkHostFamilies requires an address of each family for a node. The provider resolves both for a host that has only a
@@ -147,9 +147,9 @@ func (v *validator) checkHostFamilies(h *Host, path *field.Path, primary netip.A
 		}
 	case !isEtcd:
 		v.add(clusterAddressPath(h, path), fmt.Sprintf("host %s has only an %s address, but a dual-stack node needs one of each family", h.Name, Family(first)),
-			remedy.Textf("set the host's privateAddress to both addresses, separated by a comma, with %s first", Family(primary)))
+			remedy.Do("set the host's privateAddress to both addresses, separated by a comma, with %s first", Family(primary)))
 	case first.Is4() != primary.Is4():
-		v.add(clusterAddressPath(h, path), fmt.Sprintf("must be an %s address, because %s lists %[1]s first", Family(primary), v.where(at("network", "podCIDR"))), "")
+		v.add(clusterAddressPath(h, path), fmt.Sprintf("must be an %s address, because %s lists %[1]s first", Family(primary), v.where(at("network", "podCIDR"))), nil)
 	}
 }
 
@@ -160,7 +160,7 @@ func (v *validator) checkSingleStack() {
 	}
 	s := v.c.Spec
 	because := fmt.Sprintf("but %s has only one range", v.where(at("network", "podCIDR")))
-	const suggestion = "for dual stack, list a range of each family in podCIDR"
+	var suggestion = remedy.Do("for dual stack, list a range of each family in podCIDR")
 	if isPair(s.Network.ServiceCIDR) {
 		v.add(at("network", "serviceCIDR"), "has two ranges, "+because, suggestion)
 	}
@@ -168,7 +168,7 @@ func (v *validator) checkSingleStack() {
 		v.add(at("provider", "local", "subnet"), "has two ranges, "+because, suggestion)
 	}
 	if s.Network.NodeMaskIPv6 != 0 {
-		v.add(at("network", "nodeMaskIPv6"), "applies only to dual stack, "+because, "set spec.network.nodeMask instead")
+		v.add(at("network", "nodeMaskIPv6"), "applies only to dual stack, "+because, remedy.Do("set spec.network.nodeMask instead"))
 	}
 	for h, path := range v.c.hosts() {
 		if h.SecondaryAddress().IsValid() {

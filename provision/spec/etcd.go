@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -22,20 +24,20 @@ func (v *validator) checkEtcdHosts() {
 	provider := v.c.Spec.Provider
 	switch {
 	case provider.SSH != nil && v.isSet(replicas):
-		v.add(replicas, "is not supported with the ssh provider", "list the hosts in spec.etcd.hosts instead")
+		v.add(replicas, "is not supported with the ssh provider", remedy.Do("list the hosts in spec.etcd.hosts instead"))
 	case provider.SSH == nil && v.isSet(hosts):
-		v.add(hosts, "is supported only with the ssh provider", "set spec.etcd.replicas instead")
+		v.add(hosts, "is supported only with the ssh provider", remedy.Do("set spec.etcd.replicas instead"))
 	case v.isSet(hosts):
 		v.checkMembers(hosts, len(v.c.Spec.Etcd.Hosts), "etcd hosts", true)
 	}
 	for i, h := range v.c.Spec.Etcd.Hosts {
 		if len(h.Labels) > 0 {
-			v.add(hosts.Index(i).Child("labels"), "are not supported on etcd hosts, which are not Kubernetes nodes", "remove them")
+			v.add(hosts.Index(i).Child("labels"), "are not supported on etcd hosts, which are not Kubernetes nodes", remedy.Do("remove them"))
 		}
 	}
 	for _, cloud := range provider.names() {
 		if machines := at("provider", cloud, "etcd"); v.isSet(machines) && !v.isSet(replicas) {
-			v.add(machines, "requires dedicated etcd hosts", "set spec.etcd.replicas to create them, or remove this field")
+			v.add(machines, "requires dedicated etcd hosts", remedy.Do("set spec.etcd.replicas to create them, or remove this field"))
 		}
 	}
 	v.checkExternalEtcd(path)
@@ -50,7 +52,7 @@ func (v *validator) checkMembers(path *field.Path, n int, what string, runEtcd b
 	if n > 0 && n%2 == 0 && runEtcd {
 		message += ": an even number of etcd members adds no fault tolerance"
 	}
-	v.add(path, message, "")
+	v.add(path, message, nil)
 }
 
 // checkExternalEtcd refuses what is for members that this program runs.
@@ -61,22 +63,22 @@ func (v *validator) checkExternalEtcd(etcd *field.Path) {
 	}
 	for _, name := range []string{"replicas", "hosts", "args", "quota", "backupEvery"} {
 		if v.isSet(etcd.Child(name)) {
-			v.add(etcd.Child(name), "applies only when clusterctl manages etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
+			v.add(etcd.Child(name), "applies only when clusterctl manages etcd, but "+v.where(etcd.Child("external"))+" is set", remedy.Do("remove one of them"))
 		}
 	}
 	if v.isSet(at("pki", "authorities", "etcd")) {
-		v.add(at("pki", "authorities", "etcd"), "applies only when clusterctl manages etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
+		v.add(at("pki", "authorities", "etcd"), "applies only when clusterctl manages etcd, but "+v.where(etcd.Child("external"))+" is set", remedy.Do("remove one of them"))
 	}
 	path, seen := etcd.Child("external"), v.distinct()
 	if len(e.Endpoints) == 0 {
-		v.add(path.Child("endpoints"), "must list at least one endpoint", "use a value such as https://etcd-1.example.com:2379")
+		v.add(path.Child("endpoints"), "must list at least one endpoint", remedy.Do("use a value such as https://etcd-1.example.com:2379"))
 	}
 	for i, text := range e.Endpoints {
 		at := path.Child("endpoints").Index(i)
 		seen.add(text, at, "the endpoint %s")
 		if u, err := url.Parse(text); err != nil || u.Scheme != "https" || u.Hostname() == "" || u.Port() == "" || u.User != nil ||
 			!slices.Contains([]string{"", "/"}, u.Path) || u.RawQuery != "" {
-			v.add(at, fmt.Sprintf("must be https://HOST:PORT, got %q", text), "use a value such as https://etcd-1.example.com:2379")
+			v.add(at, fmt.Sprintf("must be https://HOST:PORT, got %q", text), remedy.Do("use a value such as https://etcd-1.example.com:2379"))
 		}
 	}
 }

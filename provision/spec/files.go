@@ -73,7 +73,7 @@ func readText(path string, limit int64) ([]byte, error) {
 func DecodeText(data []byte) ([]byte, error) {
 	text, _, err := transform.Bytes(transform.Chain(unicode.BOMOverride(transform.Nop), encoding.UTF8Validator), data)
 	if valid, _, hasNUL := bytes.Cut(text, []byte{0}); err != nil || hasNUL {
-		return nil, remedy.With(fmt.Errorf("line %d is not UTF-8 text", bytes.Count(valid, []byte("\n"))+1), "save the file as UTF-8 text")
+		return nil, remedy.With(fmt.Errorf("line %d is not UTF-8 text", bytes.Count(valid, []byte("\n"))+1), remedy.Do("save the file as UTF-8 text"))
 	}
 	return text, nil
 }

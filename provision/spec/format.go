@@ -25,9 +25,9 @@ func explainFormat(problems []Problem, root *yaml.Node) []Problem {
 		p := &problems[i]
 		switch {
 		case p.Field == "apiVersion":
-			p.Suggestion = remedy.Textf("write %s, or use a release that supports the file's apiVersion", APIVersion)
+			p.Suggestion = remedy.Do("write %s, or use a release that supports the file's apiVersion", APIVersion)
 		case p.Message == unknownField:
-			p.Message, p.Suggestion = fmt.Sprintf("unknown field in %s, the only apiVersion that this release supports", APIVersion), ""
+			p.Message, p.Suggestion = fmt.Sprintf("unknown field in %s, the only apiVersion that this release supports", APIVersion), nil
 		}
 	}
 	return problems
@@ -68,7 +68,7 @@ const (
 func New(kind, name, version string) ([]byte, error) {
 	text := string(Example(kind))
 	if text == "" {
-		return nil, remedy.With(fmt.Errorf("unknown provider %q", kind), "use %s", oneOf(ExampleKinds()))
+		return nil, remedy.With(fmt.Errorf("unknown provider %q", kind), remedy.Do("use %s", oneOf(ExampleKinds())))
 	}
 	if name != "" {
 		text = strings.Replace(text, starterName, "\n  name: "+name+"\n", 1)
@@ -81,7 +81,7 @@ func New(kind, name, version string) ([]byte, error) {
 		return nil, err
 	}
 	if name != "" && c.Metadata.Name != strings.ToLower(name) {
-		return nil, remedy.With(fmt.Errorf("invalid cluster name %q", name), "use letters, digits and hyphens")
+		return nil, remedy.With(fmt.Errorf("invalid cluster name %q", name), remedy.Do("use letters, digits and hyphens"))
 	}
 	return []byte(text), nil
 }

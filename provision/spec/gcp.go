@@ -186,13 +186,13 @@ func (v *validator) checkGCP() {
 	path := at("provider", "gcp")
 	v.checkCloudName("GCP", maxGCPName, "the service account name "+v.c.Metadata.Name+"-worker is limited to 30 characters")
 	if name := v.c.Metadata.Name; name != "" && !regexp.MustCompile(gcpName).MatchString(name) {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must begin with a letter on GCP, got %q", name), "")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must begin with a letter on GCP, got %q", name), nil)
 	}
 	zones := v.distinct()
 	for i, z := range g.Zones {
 		zones.add(z, path.Child("zones").Index(i), "the zone %s")
 		if !strings.HasPrefix(z, g.Region+"-") {
-			v.add(path.Child("zones").Index(i), fmt.Sprintf("%s is not a zone of region %s", z, g.Region), remedy.Textf("use a zone such as %s-a", g.Region))
+			v.add(path.Child("zones").Index(i), fmt.Sprintf("%s is not a zone of region %s", z, g.Region), remedy.Do("use a zone such as %s-a", g.Region))
 		}
 	}
 	v.checkGCPNetwork(path.Child("network"), g.Network)
@@ -218,7 +218,7 @@ func (v *validator) checkGCP() {
 	v.checkCloudProxy(path, g.CloudSettings, g.Access)
 	v.checkGCPWorkloadIdentity(path.Child("workloadIdentity"), g.WorkloadIdentity)
 	if g.MetadataAccess == MetadataAllow && v.c.Spec.Network.CNI == "flannel" {
-		v.add(at("provider", "gcp", "metadataAccess"), "\"allow\" requires a CNI other than flannel", "to give pods credentials, use workloadIdentity")
+		v.add(at("provider", "gcp", "metadataAccess"), "\"allow\" requires a CNI other than flannel", remedy.Do("to give pods credentials, use workloadIdentity"))
 	}
 }
 
@@ -226,7 +226,7 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 	if n.Name == "" {
 		for _, name := range []string{"subnetwork", "hostCIDR"} {
 			if v.isSet(path.Child(name)) {
-				v.add(path.Child(name), "is valid only for an existing network", "set network.name, or remove this field")
+				v.add(path.Child(name), "is valid only for an existing network", remedy.Do("set network.name, or remove this field"))
 			}
 		}
 		v.checkHostRange(path.Child("cidr"), n.CIDR)
@@ -234,11 +234,11 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 	}
 	for _, name := range []string{"cidr", "nat"} {
 		if v.isSet(path.Child(name)) {
-			v.add(path.Child(name), "cannot be used with network.name, which selects an existing network", "remove either this field or network.name")
+			v.add(path.Child(name), "cannot be used with network.name, which selects an existing network", remedy.Do("remove either this field or network.name"))
 		}
 	}
 	if n.Subnetwork == "" {
-		v.add(path.Child("subnetwork"), "is required when network.name is set", "")
+		v.add(path.Child("subnetwork"), "is required when network.name is set", nil)
 	}
 	v.checkHostRange(path.Child("hostCIDR"), n.HostCIDR)
 }
@@ -249,12 +249,12 @@ const maxGCPLabels = 64 - 1 // every resource has the cluster's label
 func (v *validator) checkLabelsOfGCP(path *field.Path, tags map[string]string) {
 	v.checkTags(path, tags)
 	if len(tags) > maxGCPLabels {
-		v.add(path, fmt.Sprintf("must have at most %d entries, has %d", maxGCPLabels, len(tags)), "")
+		v.add(path, fmt.Sprintf("must have at most %d entries, has %d", maxGCPLabels, len(tags)), nil)
 	}
 	key, value := regexp.MustCompile(`^[a-z][-_a-z0-9]{0,62}$`), regexp.MustCompile(`^[-_a-z0-9]{0,63}$`)
 	for k, text := range tags {
 		if !key.MatchString(k) || !value.MatchString(text) {
-			v.add(path.Key(k), "GCP label keys and values may have up to 63 lowercase letters, digits, hyphens and underscores, and keys must start with a letter", "")
+			v.add(path.Key(k), "GCP label keys and values may have up to 63 lowercase letters, digits, hyphens and underscores, and keys must start with a letter", nil)
 		}
 	}
 }

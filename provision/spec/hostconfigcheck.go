@@ -43,23 +43,23 @@ const longestUnitName = 255
 // reservedPath is a pattern of paths that host files may not use. It covers everything below a match.
 type reservedPath struct {
 	pattern string
-	instead remedy.Text
+	instead remedy.Steps
 }
 
 func reservedPaths() []reservedPath {
 	return []reservedPath{
-		{"/etc/systemd/system", "use the units field"},
-		{"/etc/containerd/certs.d", "configure registries in spec.registries"},
-		{"/etc/containerd", "use the containerdDropIns field"},
-		{"/etc/kubernetes/manifests", "use the staticPods field"},
-		{"/etc/kubernetes/static-pods", "use the staticPods field"},
-		{"/etc/sysctl.d/*clusterctl*", "use the sysctls field"},
-		{"/etc/modules-load.d/clusterctl*", "use the modules field"},
-		{"/etc/kubernetes/pki", ""}, {"/etc/kubernetes/kubelet-config.yaml", ""}, {"/etc/kubernetes/kubelet.conf", ""},
-		{"/etc/crictl.yaml", ""}, {"/etc/*/*clusterctl*.conf", ""}, {"/etc/*/*/*clusterctl*.conf", ""}, {"/etc/firewalld/*/*clusterctl*", ""},
-		{"/etc/ufw/clusterctl.rules", ""}, {"/etc/ufw/applications.d/clusterctl", ""}, {"/etc/selinux/clusterctl.cil", ""},
-		{"/opt/clusterctl", ""}, {"/var/lib/clusterctl", ""}, {"/var/lib/etcd", ""}, {"/var/lib/containerd", ""},
-		{"/var/lib/kubelet/pods", ""}, {"/var/log/kubernetes", ""},
+		{"/etc/systemd/system", remedy.Do("use the units field")},
+		{"/etc/containerd/certs.d", remedy.Do("configure registries in spec.registries")},
+		{"/etc/containerd", remedy.Do("use the containerdDropIns field")},
+		{"/etc/kubernetes/manifests", remedy.Do("use the staticPods field")},
+		{"/etc/kubernetes/static-pods", remedy.Do("use the staticPods field")},
+		{"/etc/sysctl.d/*clusterctl*", remedy.Do("use the sysctls field")},
+		{"/etc/modules-load.d/clusterctl*", remedy.Do("use the modules field")},
+		{"/etc/kubernetes/pki", nil}, {"/etc/kubernetes/kubelet-config.yaml", nil}, {"/etc/kubernetes/kubelet.conf", nil},
+		{"/etc/crictl.yaml", nil}, {"/etc/*/*clusterctl*.conf", nil}, {"/etc/*/*/*clusterctl*.conf", nil}, {"/etc/firewalld/*/*clusterctl*", nil},
+		{"/etc/ufw/clusterctl.rules", nil}, {"/etc/ufw/applications.d/clusterctl", nil}, {"/etc/selinux/clusterctl.cil", nil},
+		{"/opt/clusterctl", nil}, {"/var/lib/clusterctl", nil}, {"/var/lib/etcd", nil}, {"/var/lib/containerd", nil},
+		{"/var/lib/kubelet/pods", nil}, {"/var/log/kubernetes", nil},
 	}
 }
 
@@ -109,12 +109,12 @@ func (v *validator) checkHostContent(c hostContent) {
 	inline := v.isSet(c.field.Child("content"))
 	switch {
 	case inline && c.Source != "":
-		v.add(c.field, "has both content and source", "remove one of them")
+		v.add(c.field, "has both content and source", remedy.Do("remove one of them"))
 	case !inline && c.Source == "" && !c.optional:
-		v.add(c.field, "requires content or source", "")
+		v.add(c.field, "requires content or source", nil)
 	case inline && c.check != nil:
 		if err := c.check([]byte(c.Content)); err != nil {
-			v.add(c.field.Child("content"), err.Error(), "")
+			v.add(c.field.Child("content"), err.Error(), nil)
 		}
 	}
 }
@@ -126,23 +126,23 @@ func (v *validator) checkHostFiles(layer HostLayer) {
 		v.checkHostPath(entry.Child("path"), f.Path)
 		paths.add(f.Path, entry.Child("path"), "the path %s")
 		if f.Mode != "" && !fileMode.MatchString(f.Mode) {
-			v.add(entry.Child("mode"), fmt.Sprintf("must be three octal digits, such as 0644, got %q", f.Mode), "")
+			v.add(entry.Child("mode"), fmt.Sprintf("must be three octal digits, such as 0644, got %q", f.Mode), nil)
 		}
 		if f.Owner != "" && !fileOwner.MatchString(f.Owner) {
-			v.add(entry.Child("owner"), fmt.Sprintf("must be user:group, such as root:adm, got %q", f.Owner), "")
+			v.add(entry.Child("owner"), fmt.Sprintf("must be user:group, such as root:adm, got %q", f.Owner), nil)
 		}
 		for n, unit := range f.Restart {
 			p := entry.Child("restart").Index(n)
 			v.checkUnitName(p, unit)
 			if IsTemplateUnit(unit) {
-				v.add(p, "is a template, and only its instances can restart", "")
+				v.add(p, "is a template, and only its instances can restart", nil)
 			}
 			if IsClusterUnit(unit) != IsClusterUnit(f.Restart[0]) {
-				v.add(p, "cannot be combined with "+f.Restart[0]+", because cluster components and other units restart in different phases", "")
+				v.add(p, "cannot be combined with "+f.Restart[0]+", because cluster components and other units restart in different phases", nil)
 			}
 		}
 		if f.Validate != "" && !strings.Contains(f.Validate, "%s") {
-			v.add(entry.Child("validate"), "must contain %s, which stands for the file to check", "")
+			v.add(entry.Child("validate"), "must contain %s, which stands for the file to check", nil)
 		}
 		v.checkReloads(entry.Child("reload"), f)
 	}
@@ -154,13 +154,13 @@ func (v *validator) checkReloads(list *field.Path, f HostFile) {
 		v.checkUnitName(p, unit)
 		switch {
 		case IsTemplateUnit(unit):
-			v.add(p, "is a template, and only its instances can reload", "")
+			v.add(p, "is a template, and only its instances can reload", nil)
 		case IsClusterUnit(unit):
-			v.add(p, unit+" cannot reload its configuration", "use the restart field")
+			v.add(p, unit+" cannot reload its configuration", remedy.Do("use the restart field"))
 		case slices.Contains(f.Restart, unit):
-			v.add(p, unit+" is also listed in restart", "remove one of them")
+			v.add(p, unit+" is also listed in restart", remedy.Do("remove one of them"))
 		case slices.ContainsFunc(f.Restart, IsClusterUnit):
-			v.add(p, "cannot be combined with the restart of a cluster component, which happens in a different phase", "")
+			v.add(p, "cannot be combined with the restart of a cluster component, which happens in a different phase", nil)
 		}
 	}
 }
@@ -168,19 +168,19 @@ func (v *validator) checkReloads(list *field.Path, f HostFile) {
 func (v *validator) checkHostPath(p *field.Path, file string) {
 	switch {
 	case !path.IsAbs(file):
-		v.add(p, fmt.Sprintf("must be an absolute path, got %q", file), "")
+		v.add(p, fmt.Sprintf("must be an absolute path, got %q", file), nil)
 		return
 	case path.Clean(file) != file || file == "/":
-		v.add(p, fmt.Sprintf(`must name a file without ".", "..", repeated slashes or a trailing slash, got %q`, file), "")
+		v.add(p, fmt.Sprintf(`must name a file without ".", "..", repeated slashes or a trailing slash, got %q`, file), nil)
 		return
 	case strings.Contains(file, `\`) || strings.TrimSpace(file) != file:
-		v.add(p, "must not contain a backslash or end with a space", "")
+		v.add(p, "must not contain a backslash or end with a space", nil)
 	case slices.ContainsFunc(strings.Split(file, "/"), func(name string) bool { return len(name) > longestFileName }):
-		v.add(p, fmt.Sprintf("must not contain a name that is longer than %d bytes", longestFileName), "")
+		v.add(p, fmt.Sprintf("must not contain a name that is longer than %d bytes", longestFileName), nil)
 	}
 	for _, dir := range []string{"/proc", "/sys", "/dev", "/run", "/var/run"} {
 		if within(file, dir) {
-			v.add(p, "must not be in "+dir+", which does not survive a reboot", "")
+			v.add(p, "must not be in "+dir+", which does not survive a reboot", nil)
 		}
 	}
 	for _, r := range reservedPaths() {
@@ -189,7 +189,7 @@ func (v *validator) checkHostPath(p *field.Path, file string) {
 			return
 		}
 		if strings.HasPrefix(r.pattern, file+"/") {
-			v.add(p, file+" is a directory", "")
+			v.add(p, file+" is a directory", nil)
 			return
 		}
 	}
@@ -201,7 +201,7 @@ func (v *validator) checkNestedFiles(layers HostLayers) {
 	for i, parent := range files {
 		for _, f := range files[i+1:] {
 			if strings.HasPrefix(f.Name, parent.Name+"/") {
-				v.add(f.Field.Child("path"), "is inside the file of "+v.where(parent.Field.Child("path")), "")
+				v.add(f.Field.Child("path"), "is inside the file of "+v.where(parent.Field.Child("path")), nil)
 			}
 		}
 	}
@@ -210,9 +210,9 @@ func (v *validator) checkNestedFiles(layers HostLayers) {
 func (v *validator) checkUnitName(p *field.Path, name string) {
 	switch {
 	case !unitName.MatchString(name) || len(name) > longestUnitName:
-		v.add(p, fmt.Sprintf("must be the name of a service, socket, timer, path, mount, automount, slice or target unit, got %q", name), "")
+		v.add(p, fmt.Sprintf("must be the name of a service, socket, timer, path, mount, automount, slice or target unit, got %q", name), nil)
 	case isInternalUnit(name):
-		v.add(p, "clusterctl manages "+name, "")
+		v.add(p, "clusterctl manages "+name, nil)
 	}
 }
 
@@ -230,13 +230,13 @@ func (v *validator) checkHostUnits(layer HostLayer) {
 		v.checkFragmentNames(entry.Child("dropIns"), u.DropIns)
 		switch {
 		case IsClusterUnit(u.Name) && (u.FileContent != FileContent{} || u.Enabled != nil || len(u.DropIns) == 0):
-			v.add(entry, "clusterctl manages "+u.Name+", so the entry may have only dropIns", "")
+			v.add(entry, "clusterctl manages "+u.Name+", so the entry may have only dropIns", nil)
 		case !u.IsEnabled() && u.FileContent == FileContent{} && len(u.DropIns) == 0:
-			v.add(entry, "has no effect: a unit that clusterctl does not start needs content, source or dropIns", "")
+			v.add(entry, "has no effect: a unit that clusterctl does not start needs content, source or dropIns", nil)
 		}
 		for n, d := range u.DropIns {
 			if strings.HasPrefix(d.Name, "zz-clusterctl") {
-				v.add(entry.Child("dropIns").Index(n).Child("name"), "clusterctl manages the drop-ins with this name", "")
+				v.add(entry.Child("dropIns").Index(n).Child("name"), "clusterctl manages the drop-ins with this name", nil)
 			}
 		}
 	}
@@ -247,11 +247,11 @@ func (v *validator) checkHostSysctls(layer HostLayer) {
 		p := layer.Field.Child("sysctls").Key(name)
 		switch owner := sysctlOwner(name); {
 		case !sysctlName.MatchString(name):
-			v.add(p, "must be a sysctl name with dots, such as vm.max_map_count", "")
+			v.add(p, "must be a sysctl name with dots, such as vm.max_map_count", nil)
 		case owner != "":
-			v.add(p, owner+" manages this sysctl", "")
+			v.add(p, owner+" manages this sysctl", nil)
 		case strings.TrimSpace(layer.Sysctls[name]) == "":
-			v.add(p, "must not be empty", "")
+			v.add(p, "must not be empty", nil)
 		}
 	}
 }
@@ -260,7 +260,7 @@ func (v *validator) checkNameList(list *field.Path, names []string, valid *regex
 	seen := v.distinct()
 	for i, name := range names {
 		if !valid.MatchString(name) {
-			v.add(list.Index(i), fmt.Sprintf("%q is not a valid %s name", name, what), "")
+			v.add(list.Index(i), fmt.Sprintf("%q is not a valid %s name", name, what), nil)
 		}
 		seen.add(name, list.Index(i), "the "+what+" %s")
 	}
@@ -271,7 +271,7 @@ func (v *validator) checkFragmentNames(list *field.Path, fragments []Fragment) {
 	for i, f := range fragments {
 		p := list.Index(i).Child("name")
 		if !fragmentName.MatchString(f.Name) {
-			v.add(p, fmt.Sprintf("must be a file name of at most 128 letters, digits, dots, hyphens and underscores, got %q", f.Name), "")
+			v.add(p, fmt.Sprintf("must be a file name of at most 128 letters, digits, dots, hyphens and underscores, got %q", f.Name), nil)
 		}
 		seen.add(f.Name, p, "the name %s")
 	}

@@ -76,7 +76,7 @@ const maxHosts = 5000
 
 func (v *validator) checkHostCount() {
 	if n := v.c.hostCount(); n > maxHosts {
-		v.add(at("workers"), fmt.Sprintf("the cluster has %d hosts, and the limit is %d", n, maxHosts), "divide the hosts among several clusters")
+		v.add(at("workers"), fmt.Sprintf("the cluster has %d hosts, and the limit is %d", n, maxHosts), remedy.Do("divide the hosts among several clusters"))
 	}
 }
 
@@ -116,7 +116,7 @@ func (r *reader) entries(path *field.Path, n *yaml.Node, at func(string) *field.
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := followAlias(n.Content[i]), n.Content[i+1]
 		if key.Kind != yaml.ScalarNode || isNull(key) || key.Value == "" {
-			r.report(path, r.position(n.Content[i]), "invalid YAML key: expected a name, found "+describe(key), "")
+			r.report(path, r.position(n.Content[i]), "invalid YAML key: expected a name, found "+describe(key), nil)
 			continue
 		}
 		if key.ShortTag() == "!!merge" {
@@ -125,7 +125,7 @@ func (r *reader) entries(path *field.Path, n *yaml.Node, at func(string) *field.
 		}
 		if first, ok := seen[key.Value]; ok {
 			r.report(at(key.Value), r.position(key),
-				fmt.Sprintf("is set twice, first on line %d", first.Line), "keep one of them")
+				fmt.Sprintf("is set twice, first on line %d", first.Line), remedy.Do("keep one of them"))
 			continue
 		}
 		seen[key.Value] = key
@@ -152,14 +152,14 @@ func (r *reader) mergedEntries(path *field.Path, n *yaml.Node, at func(string) *
 		var out []entry
 		for _, item := range n.Content {
 			if item.Kind == yaml.SequenceNode {
-				r.report(path, r.position(item), "the list after a merge key (<<) must contain only mappings, found a nested list", "")
+				r.report(path, r.position(item), "the list after a merge key (<<) must contain only mappings, found a nested list", nil)
 				continue
 			}
 			out = append(out, r.mergedEntries(path, item, at)...)
 		}
 		return out
 	}
-	r.report(path, place, "the value of a merge key (<<) must be a mapping, found "+describe(n), "")
+	r.report(path, place, "the value of a merge key (<<) must be a mapping, found "+describe(n), nil)
 	return nil
 }
 
@@ -195,11 +195,11 @@ func ParsePorts(text string) (Ports, error) {
 // checkPodNetworkPorts checks the ports of a pod network that somebody else installs.
 func (v *validator) checkPodNetworkPorts(path *field.Path, ports []string) {
 	if len(ports) > 0 && v.c.Spec.Network.CNI != "none" {
-		v.add(path, "applies only if you install your own CNI; the port for "+v.c.Spec.Network.CNI+" is opened automatically", "remove this field, or set spec.network.cni: none")
+		v.add(path, "applies only if you install your own CNI; the port for "+v.c.Spec.Network.CNI+" is opened automatically", remedy.Do("remove this field, or set spec.network.cni: none"))
 	}
 	for i, text := range ports {
 		if _, err := ParsePorts(text); err != nil {
-			v.add(path.Index(i), err.Error(), "use a value such as udp/4789")
+			v.add(path.Index(i), err.Error(), remedy.Do("use a value such as udp/4789"))
 		}
 	}
 }
@@ -219,10 +219,10 @@ func (v *validator) checkNodes() {
 func (v *validator) checkLabels(path *field.Path, labels map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		for _, message := range content.IsLabelKey(key) {
-			v.add(path.Key(key), "label key: "+message, "")
+			v.add(path.Key(key), "label key: "+message, nil)
 		}
 		for _, message := range content.IsLabelValue(labels[key]) {
-			v.add(path.Key(key), "label value: "+message, "")
+			v.add(path.Key(key), "label value: "+message, nil)
 		}
 	}
 }
@@ -236,10 +236,10 @@ func (v *validator) checkTaints(path *field.Path, taints []Taint) {
 			continue
 		}
 		for _, message := range content.IsLabelKey(t.Key) {
-			v.add(p.Child("key"), "taint key: "+message, "")
+			v.add(p.Child("key"), "taint key: "+message, nil)
 		}
 		for _, message := range content.IsLabelValue(t.Value) {
-			v.add(p.Child("value"), "taint value: "+message, "")
+			v.add(p.Child("value"), "taint value: "+message, nil)
 		}
 		seen.add(fmt.Sprintf("%s:%s", t.Key, t.Effect), p, "the taint %s")
 	}
@@ -279,7 +279,7 @@ func (v *validator) checkSettings(path *field.Path, s SSHSettings) {
 	}
 	if b := s.Bastion; b != nil && v.isSet(path.Child("bastion")) {
 		if len(s.ProxyCommand) > 0 {
-			v.add(path.Child("proxyCommand"), "cannot be used with bastion", "")
+			v.add(path.Child("proxyCommand"), "cannot be used with bastion", nil)
 		}
 		v.checkUser(path.Child("bastion", "user"), b.User)
 		v.checkHostField(path.Child("bastion", "address"), b.Address)
@@ -289,7 +289,7 @@ func (v *validator) checkSettings(path *field.Path, s SSHSettings) {
 func (v *validator) checkUser(path *field.Path, user string) {
 	bad := func(r rune) bool { return unicode.IsSpace(r) || r == ':' || r == '@' }
 	if v.isSet(path) && (strings.HasPrefix(user, "-") || strings.ContainsFunc(user, bad)) {
-		v.add(path, fmt.Sprintf("must be a user name, got %q", user), "")
+		v.add(path, fmt.Sprintf("must be a user name, got %q", user), nil)
 	}
 }
 
@@ -303,9 +303,9 @@ func (v *validator) checkHostField(path *field.Path, text string) {
 	if err == nil {
 		return
 	}
-	var suggestion remedy.Text
+	var suggestion remedy.Steps
 	if host, port, e := splitPort(text); e == nil && checkHostname(host) == nil {
-		suggestion = remedy.Textf("set this field to %s and set port: %d", host, port)
+		suggestion = remedy.Do("set this field to %s and set port: %d", host, port)
 	}
 	v.add(path, err.Error(), suggestion)
 }

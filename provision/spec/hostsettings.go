@@ -19,7 +19,7 @@ func (h HostSettings) Scaled(limit time.Duration) time.Duration {
 func (v *validator) checkNoProxy() {
 	for i, entry := range v.c.Spec.Host.NoProxy {
 		if !isProxyException(entry) {
-			v.add(at("host", "noProxy").Index(i), "must be one host name, IP address or CIDR, such as corp.example, 192.0.2.9:5000 or 10.0.0.0/8", "")
+			v.add(at("host", "noProxy").Index(i), "must be one host name, IP address or CIDR, such as corp.example, 192.0.2.9:5000 or 10.0.0.0/8", nil)
 		}
 	}
 }

@@ -51,6 +51,6 @@ func (v *validator) checkServiceAccountIssuer() {
 	}
 	// The cluster domain of a running API server is read from the first issuer with this prefix.
 	if strings.HasPrefix(i.URL, IssuerPrefix) && i.URL != v.c.ServiceAccountIssuer() {
-		v.add(path.Child("url"), `must not start with "`+IssuerPrefix+`", which is reserved for the in-cluster issuer`, "")
+		v.add(path.Child("url"), `must not start with "`+IssuerPrefix+`", which is reserved for the in-cluster issuer`, nil)
 	}
 }

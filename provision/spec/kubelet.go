@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 
+	"clusterctl/provision/remedy"
+
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	kubeletv1 "k8s.io/kubelet/config/v1beta1"
@@ -110,18 +112,18 @@ func (v *validator) checkKubeletLayer(path *field.Path, below, layer map[string]
 		case managed:
 			v.add(p, "clusterctl manages this field"+rule.reason(), rule.Instead)
 		case mistyped:
-			v.add(p, fmt.Sprintf("contains a value of the wrong type: expected %s, found %s", mismatch.Type, mismatch.Value), "")
+			v.add(p, fmt.Sprintf("contains a value of the wrong type: expected %s, found %s", mismatch.Type, mismatch.Value), nil)
 		case err != nil:
-			v.add(p, "invalid value: "+strings.ReplaceAll(err.Error(), "\n", ", "), "")
+			v.add(p, "invalid value: "+strings.ReplaceAll(err.Error(), "\n", ", "), nil)
 		case hasFlag && name != "featureGates": // The kubelet merges feature gates.
-			v.add(p, "is overridden by "+v.where(at("kubernetes", "kubeletArgs").Key(flag)), "remove one of them")
+			v.add(p, "is overridden by "+v.where(at("kubernetes", "kubeletArgs").Key(flag)), remedy.Do("remove one of them"))
 		default:
 			valid[name] = layer[name]
 		}
 	}
 	layers := KubeletLayers{below, valid}
 	if config, err := layers.Over(kubeletv1.KubeletConfiguration{}); err != nil {
-		v.add(path, err.Error(), "")
+		v.add(path, err.Error(), nil)
 	} else {
 		v.checkKubeletValues(path, layers, config)
 	}

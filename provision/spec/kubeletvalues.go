@@ -24,7 +24,7 @@ const DefaultShutdownGracePeriod = 30 * time.Second
 func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c kubeletv1.KubeletConfiguration) {
 	if most := v.c.PodAddresses(); int(c.MaxPods) > most {
 		v.add(path.Child("maxPods"), fmt.Sprintf("is %d, but each node's /%d pod CIDR has addresses for only %d pods", c.MaxPods, v.c.Spec.Network.NodeMask, most),
-			"lower this value, or create the cluster with a larger pod CIDR per node (a lower spec.network.nodeMask)")
+			remedy.Do("lower this value, or create the cluster with a larger pod CIDR per node (a lower spec.network.nodeMask)"))
 	}
 	grace, critical := c.ShutdownGracePeriod.Duration, c.ShutdownGracePeriodCriticalPods.Duration
 	high, low := ptr.Deref(c.ImageGCHighThresholdPercent, 85), ptr.Deref(c.ImageGCLowThresholdPercent, 80)
@@ -47,7 +47,7 @@ func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c
 		{layers.Sets("apiVersion") && c.APIVersion != kubeletv1.SchemeGroupVersion.String(), "apiVersion", "must be " + kubeletv1.SchemeGroupVersion.String()},
 	} {
 		if rule.broken {
-			v.add(path.Child(rule.field), rule.message, "")
+			v.add(path.Child(rule.field), rule.message, nil)
 		}
 	}
 	v.checkChoice(path.Child("cpuManagerPolicy"), c.CPUManagerPolicy, "none", "static")
@@ -63,16 +63,16 @@ func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c
 	for _, signal := range slices.Sorted(maps.Keys(c.EvictionSoft)) {
 		p, period := path.Child("evictionSoftGracePeriod").Key(signal), c.EvictionSoftGracePeriod[signal]
 		if period == "" {
-			v.add(p, "is required: each evictionSoft threshold needs a grace period, such as 1m", "")
+			v.add(p, "is required: each evictionSoft threshold needs a grace period, such as 1m", nil)
 		} else if d, err := time.ParseDuration(period); err != nil || d < 0 {
-			v.add(p, fmt.Sprintf("must be a non-negative duration such as 1m, got %q", period), "")
+			v.add(p, fmt.Sprintf("must be a non-negative duration such as 1m, got %q", period), nil)
 		}
 	}
 }
 
 func (v *validator) checkChoice(path *field.Path, value string, allowed ...string) {
 	if value != "" && !slices.Contains(allowed, value) {
-		v.add(path, fmt.Sprintf("must be one of %s, got %q", strings.Join(allowed, ", "), value), "")
+		v.add(path, fmt.Sprintf("must be one of %s, got %q", strings.Join(allowed, ", "), value), nil)
 	}
 }
 
@@ -81,7 +81,7 @@ func (v *validator) checkReserved(path *field.Path, reserved map[string]string) 
 		// The kubelet reserves no other resource, not even huge pages (cmd/kubelet/app/server.go, parseResourceList).
 		v.checkChoice(path.Key(name), name, "cpu", "memory", "ephemeral-storage", "pid")
 		if !isQuantity(reserved[name]) {
-			v.add(path.Key(name), fmt.Sprintf("must be a quantity, got %q", reserved[name]), "")
+			v.add(path.Key(name), fmt.Sprintf("must be a quantity, got %q", reserved[name]), nil)
 		}
 	}
 }
@@ -91,7 +91,7 @@ func (v *validator) checkThresholds(path *field.Path, thresholds map[string]stri
 		v.checkChoice(path.Key(signal), signal, "memory.available", "allocatableMemory.available", "nodefs.available", "nodefs.inodesFree",
 			"imagefs.available", "imagefs.inodesFree", "containerfs.available", "containerfs.inodesFree", "pid.available")
 		if value := thresholds[signal]; !isQuantity(value) && !isPercentage(value) {
-			v.add(path.Key(signal), fmt.Sprintf("must be a quantity or a percentage, got %q", value), "")
+			v.add(path.Key(signal), fmt.Sprintf("must be a quantity or a percentage, got %q", value), nil)
 		}
 	}
 }
@@ -109,16 +109,16 @@ func isPercentage(text string) bool {
 
 // warnAboutKubeletArgs warns about flags whose kubeletConfig equivalent would be rejected or completed.
 func (v *validator) warnAboutKubeletArgs(path *field.Path, args map[string]string) {
-	warn := func(flag, message string, suggestion remedy.Text) {
+	warn := func(flag, message string, suggestion remedy.Steps) {
 		v.warn(path.Key(flag), message, suggestion)
 		v.c.Warnings[len(v.c.Warnings)-1].Check = "kubelet-args"
 	}
 	if pods, err := strconv.Atoi(args["max-pods"]); err == nil && pods > v.c.PodAddresses() {
 		warn("max-pods", fmt.Sprintf("is %d, but a node's pod CIDR has addresses for only %d pods", pods, v.c.PodAddresses()),
-			"lower max-pods so that every pod can get an address")
+			remedy.Do("lower max-pods so that every pod can get an address"))
 	}
 	if hard := args["eviction-hard"]; hard != "" && (!strings.Contains(hard, "memory.available") || !strings.Contains(hard, "nodefs.available")) {
 		warn("eviction-hard", "should set both memory.available and nodefs.available, because the kubelet disables omitted thresholds",
-			"add the missing thresholds to eviction-hard")
+			remedy.Do("add the missing thresholds to eviction-hard"))
 	}
 }

@@ -21,7 +21,7 @@ import (
 func (v *validator) checkKubernetes() {
 	path := at("kubernetes", "version")
 	if version := v.c.Spec.Kubernetes.Version; !regexp.MustCompile(versionPattern).MatchString(version) {
-		v.add(path, "must be x.y.z, got "+version, "")
+		v.add(path, "must be x.y.z, got "+version, nil)
 	}
 }
 
@@ -39,11 +39,11 @@ func (v *validator) checkEtcd() {
 	q, err := resource.ParseQuantity(text)
 	switch {
 	case err != nil:
-		v.add(path, fmt.Sprintf("must be a size such as 8Gi, got %q", text), "")
+		v.add(path, fmt.Sprintf("must be a size such as 8Gi, got %q", text), nil)
 	case q.Value() < minQuota:
-		v.add(path, fmt.Sprintf("%s (%d bytes) is below the minimum of 256Mi", text, q.Value()), "use a size such as 8Gi")
+		v.add(path, fmt.Sprintf("%s (%d bytes) is below the minimum of 256Mi", text, q.Value()), remedy.Do("use a size such as 8Gi"))
 	case q.Value() > maxQuota:
-		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: etcd takes too long to restart with a larger database", text), "use a size such as 8Gi")
+		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: etcd takes too long to restart with a larger database", text), remedy.Do("use a size such as 8Gi"))
 	}
 }
 
@@ -60,12 +60,12 @@ func (v *validator) checkPreflight() {
 	known := preflightNames()
 	for i, name := range v.c.Spec.Host.IgnorePreflight {
 		if name == OwnerCheck {
-			v.add(at("host", "ignorePreflight").Index(i), "the \"identity\" check cannot be ignored: it prevents overwriting the keys on a host that belongs to another cluster", "")
+			v.add(at("host", "ignorePreflight").Index(i), "the \"identity\" check cannot be ignored: it prevents overwriting the keys on a host that belongs to another cluster", nil)
 			continue
 		}
 		if !slices.Contains(known, name) {
 			v.add(at("host", "ignorePreflight").Index(i), fmt.Sprintf("unknown preflight check %q", name),
-				cmp.Or(suggestValue(name, known), remedy.Textf("use one of: %s", strings.Join(known, ", "))))
+				suggestValue(name, known).Or(remedy.Do("use one of: %s", strings.Join(known, ", "))))
 		}
 	}
 }
@@ -87,11 +87,11 @@ func (v *validator) checkArguments() {
 	v.checkArgs(at("etcd", "args"), EtcdMember, v.c.Spec.Etcd.Args)
 	every := v.c.Spec.Etcd.BackupEvery
 	if d := v.c.BackupEvery(); every != never && (d < minBackup || d > maxBackup) {
-		v.add(at("etcd", "backupEvery"), fmt.Sprintf("must be \"never\" or a duration from 1m to 24h (units: h, m, s), got %q", every), "")
+		v.add(at("etcd", "backupEvery"), fmt.Sprintf("must be \"never\" or a duration from 1m to 24h (units: h, m, s), got %q", every), nil)
 	}
 	life := v.c.Spec.PKI.CertificateValidityPeriod
 	if d, err := time.ParseDuration(life); err != nil || d < minValidity || d > maxValidity {
-		v.add(at("pki", "certificateValidityPeriod"), fmt.Sprintf("must be a duration from 2m to 87600h (10 years), got %q", life), "")
+		v.add(at("pki", "certificateValidityPeriod"), fmt.Sprintf("must be a duration from 2m to 87600h (10 years), got %q", life), nil)
 	}
 }
 
@@ -113,14 +113,14 @@ func (v *validator) checkArgs(path *field.Path, component string, args map[strin
 		plain := strings.ReplaceAll(strings.TrimLeft(name, "-"), "_", "-")
 		switch {
 		case strings.HasPrefix(name, "-"):
-			v.add(p, "a flag name must not start with a dash", remedy.Textf("write %s", plain))
+			v.add(p, "a flag name must not start with a dash", remedy.Do("write %s", plain))
 		case strings.Contains(name, "="):
-			v.add(p, "a flag name must not contain =", "write the flag as NAME: VALUE")
+			v.add(p, "a flag name must not contain =", remedy.Do("write the flag as NAME: VALUE"))
 		case plain != name && argumentName.MatchString(plain):
 			// Kubernetes' flags take _ for -, which would let a second spelling past the checks.
-			v.add(p, "a flag name must use hyphens instead of underscores", remedy.Textf("write %s", plain))
+			v.add(p, "a flag name must use hyphens instead of underscores", remedy.Do("write %s", plain))
 		case !argumentName.MatchString(name):
-			v.add(p, fmt.Sprintf("must be a valid %s flag name, got %q", component, name), "")
+			v.add(p, fmt.Sprintf("must be a valid %s flag name, got %q", component, name), nil)
 		}
 		if rule, ok := owner(component, plain); ok {
 			v.add(p, cmp.Or(rule.Why, fmt.Sprintf("this %s flag is managed by clusterctl", component)+rule.reason()), rule.Instead)
@@ -135,14 +135,14 @@ func (v *validator) checkAdmissionArgs(path *field.Path, args map[string]string)
 	const enable, disable = "enable-admission-plugins", "disable-admission-plugins"
 	if list, ok := args[enable]; ok && !slices.Contains(strings.Split(list, ","), "NodeRestriction") {
 		v.add(path.Key(enable), "must include NodeRestriction, which prevents nodes from modifying each other",
-			remedy.Textf("write %s", strings.Trim("NodeRestriction,"+list, ",")))
+			remedy.Do("write %s", strings.Trim("NodeRestriction,"+list, ",")))
 	}
 	for plugin := range strings.SplitSeq(args[disable], ",") {
 		switch plugin {
 		case "NodeRestriction":
-			v.add(path.Key(disable), "NodeRestriction must stay enabled: it prevents nodes from modifying each other", "")
+			v.add(path.Key(disable), "NodeRestriction must stay enabled: it prevents nodes from modifying each other", nil)
 		case "PodSecurity":
-			v.add(path.Key(disable), "PodSecurity must stay enabled", "to allow all pods instead, set spec.kubernetes.podSecurity: privileged")
+			v.add(path.Key(disable), "PodSecurity must stay enabled", remedy.Do("to allow all pods instead, set spec.kubernetes.podSecurity: privileged"))
 		}
 	}
 }
@@ -154,7 +154,7 @@ func (v *validator) checkNodeLabelsArg(path *field.Path, value string) {
 		key, _, _ := strings.Cut(pair, "=")
 		domain, _, ok := strings.Cut(strings.TrimSpace(key), "/")
 		if ok && isKubernetesDomain(domain) {
-			v.add(path, fmt.Sprintf("the label %s uses a prefix reserved by Kubernetes", key), "move the label to the labels field of the pool or host")
+			v.add(path, fmt.Sprintf("the label %s uses a prefix reserved by Kubernetes", key), remedy.Do("move the label to the labels field of the pool or host"))
 		}
 	}
 }
@@ -174,7 +174,7 @@ func (v *validator) checkKubeProxyArgs(path *field.Path, args map[string]string)
 		_, inFile := KubeProxyField(name, v.c.Spec.Network.KubeProxy)
 		_, ours := owner(KubeProxy, name)
 		if argumentName.MatchString(name) && !inFile && !ours && !aboutLogs(name) {
-			v.add(path.Key(name), "kube-proxy uses a configuration file and ignores this argument", "")
+			v.add(path.Key(name), "kube-proxy uses a configuration file and ignores this argument", nil)
 		}
 	}
 }
@@ -203,7 +203,7 @@ const (
 
 func (v *validator) checkUpgradePolicy() {
 	for name, message := range v.c.upgradePolicyProblems() {
-		v.add(at("upgradePolicy", name), message, "")
+		v.add(at("upgradePolicy", name), message, nil)
 	}
 }
 
@@ -261,7 +261,7 @@ type OwnedArg struct {
 	// Why says why the spec may not; empty where the tool sets the argument.
 	Why string
 	// Instead says which field of the spec does what the argument would; may be empty.
-	Instead remedy.Text
+	Instead remedy.Steps
 }
 
 // OwnedArgs lists the arguments of a component that the tool sets itself. It is empty for a
@@ -273,7 +273,7 @@ func OwnedArgs(component string) []OwnedArg {
 	case ControllerManager:
 		return append(clientOwned(), controllerManagerOwned()...)
 	case Scheduler:
-		return append(clientOwned(), append(owned("secure-port", "leader-elect"), OwnedArg{Name: "config", Instead: "set spec.kubernetes.schedulerConfigPath"})...)
+		return append(clientOwned(), append(owned("secure-port", "leader-elect"), OwnedArg{Name: "config", Instead: remedy.Do("set spec.kubernetes.schedulerConfigPath")})...)
 	case Kubelet:
 		return kubeletOwned()
 	case KubeProxy:
@@ -326,21 +326,21 @@ func apiServerOwned() []OwnedArg {
 		"service-account-max-token-expiration", "service-account-signing-*", "storage-backend", "tls-cert-file",
 		"tls-private-key-file", "token-auth-file",
 	),
-		OwnedArg{Name: "oidc-*", Instead: "set spec.authentication.jwt",
+		OwnedArg{Name: "oidc-*", Instead: remedy.Do("set spec.authentication.jwt"),
 			Why: "this kube-apiserver flag conflicts with the authentication configuration that clusterctl writes"},
-		OwnedArg{Name: "admission-control-config-file", Instead: "set spec.kubernetes.podSecurity or spec.kubernetes.admissionConfigPath"},
-		OwnedArg{Name: "audit-policy-file", Instead: "set spec.kubernetes.auditPolicyPath"},
-		OwnedArg{Name: "encryption-provider-config", Instead: "set spec.kubernetes.encryption"},
-		OwnedArg{Name: "encryption-provider-config-automatic-reload", Instead: "set spec.kubernetes.encryption"},
-		OwnedArg{Name: "service-cluster-ip-range", Instead: "set spec.network.serviceCIDR"},
+		OwnedArg{Name: "admission-control-config-file", Instead: remedy.Do("set spec.kubernetes.podSecurity or spec.kubernetes.admissionConfigPath")},
+		OwnedArg{Name: "audit-policy-file", Instead: remedy.Do("set spec.kubernetes.auditPolicyPath")},
+		OwnedArg{Name: "encryption-provider-config", Instead: remedy.Do("set spec.kubernetes.encryption")},
+		OwnedArg{Name: "encryption-provider-config-automatic-reload", Instead: remedy.Do("set spec.kubernetes.encryption")},
+		OwnedArg{Name: "service-cluster-ip-range", Instead: remedy.Do("set spec.network.serviceCIDR")},
 		emulatedOwned,
 	)
 }
 
-var emulatedOwned = OwnedArg{Name: "emulated-version", Instead: "set spec.upgradePolicy.emulate"}
+var emulatedOwned = OwnedArg{Name: "emulated-version", Instead: remedy.Do("set spec.upgradePolicy.emulate")}
 
 // onlyLoopback is the advice for the flags that say where a component serves its metrics.
-const onlyLoopback = "delete the line to serve metrics only on the loopback address; to serve them to other hosts, set spec.controlPlane.exposeMetrics"
+var onlyLoopback = remedy.Do("delete the line to serve metrics only on the loopback address").Then("to serve them to other hosts, set spec.controlPlane.exposeMetrics")
 
 // clientOwned is what the controller manager and the scheduler have in common.
 func clientOwned() []OwnedArg {
@@ -355,16 +355,16 @@ func controllerManagerOwned() []OwnedArg {
 		"leader-elect", "root-ca-file", "secure-port", "service-account-private-key-file",
 		"use-service-account-credentials",
 	),
-		OwnedArg{Name: "cluster-cidr", Instead: "set spec.network.podCIDR"},
-		OwnedArg{Name: "node-cidr-mask-size", Instead: "set spec.network.nodeMask"},
-		OwnedArg{Name: "node-cidr-mask-size-ipv4", Instead: "set spec.network.nodeMask"},
-		OwnedArg{Name: "node-cidr-mask-size-ipv6", Instead: "set spec.network.nodeMask, or nodeMaskIPv6 with dual stack"},
-		OwnedArg{Name: "service-cluster-ip-range", Instead: "set spec.network.serviceCIDR"},
+		OwnedArg{Name: "cluster-cidr", Instead: remedy.Do("set spec.network.podCIDR")},
+		OwnedArg{Name: "node-cidr-mask-size", Instead: remedy.Do("set spec.network.nodeMask")},
+		OwnedArg{Name: "node-cidr-mask-size-ipv4", Instead: remedy.Do("set spec.network.nodeMask")},
+		OwnedArg{Name: "node-cidr-mask-size-ipv6", Instead: remedy.Do("set spec.network.nodeMask, or nodeMaskIPv6 with dual stack")},
+		OwnedArg{Name: "service-cluster-ip-range", Instead: remedy.Do("set spec.network.serviceCIDR")},
 	)
 }
 
 // noStaticPods replaces the kubelet's own settings for static pods.
-const noStaticPods = "list the manifests in spec.host.staticPods"
+var noStaticPods = remedy.Do("list the manifests in spec.host.staticPods")
 
 func kubeletOwned() []OwnedArg {
 	return append(owned(
@@ -376,15 +376,15 @@ func kubeletOwned() []OwnedArg {
 		"rotate-certificates", "rotate-server-certificates",
 		"runtime-cgroups", "tls-cert-file", "tls-private-key-file",
 	),
-		OwnedArg{Name: "cluster-domain", Instead: "set spec.network.clusterDomain"},
-		OwnedArg{Name: "config", Instead: "set spec.kubernetes.kubeletConfig"},
-		OwnedArg{Name: "config-dir", Instead: "set spec.kubernetes.kubeletConfig"},
-		OwnedArg{Name: "fail-swap-on", Instead: "set spec.host.swap"},
-		OwnedArg{Name: "pod-cidr", Instead: "set spec.network.podCIDR"},
+		OwnedArg{Name: "cluster-domain", Instead: remedy.Do("set spec.network.clusterDomain")},
+		OwnedArg{Name: "config", Instead: remedy.Do("set spec.kubernetes.kubeletConfig")},
+		OwnedArg{Name: "config-dir", Instead: remedy.Do("set spec.kubernetes.kubeletConfig")},
+		OwnedArg{Name: "fail-swap-on", Instead: remedy.Do("set spec.host.swap")},
+		OwnedArg{Name: "pod-cidr", Instead: remedy.Do("set spec.network.podCIDR")},
 		OwnedArg{Name: "pod-manifest-path", Instead: noStaticPods},
-		OwnedArg{Name: "root-dir", Instead: "mount another disk at /var/lib/kubelet, or set kubeletDir on the hosts of the ssh provider"},
+		OwnedArg{Name: "root-dir", Instead: remedy.Do("mount another disk at /var/lib/kubelet, or set kubeletDir on the hosts of the ssh provider")},
 		OwnedArg{Name: "static-pod-path", Instead: noStaticPods},
-		OwnedArg{Name: "register-with-taints", Instead: "set taints on a worker pool in spec.workers"},
+		OwnedArg{Name: "register-with-taints", Instead: remedy.Do("set taints on a worker pool in spec.workers")},
 	)
 }
 
@@ -395,9 +395,9 @@ func kubeProxyOwned() []OwnedArg {
 		OwnedArg{Name: "cleanup", Why: exits},
 		OwnedArg{Name: "init-only", Why: exits},
 		OwnedArg{Name: "write-config-to", Why: exits},
-		OwnedArg{Name: "metrics-port", Instead: "set metrics-bind-address"},
-		OwnedArg{Name: "cluster-cidr", Instead: "set spec.network.podCIDR"},
-		OwnedArg{Name: "proxy-mode", Instead: "set spec.network.kubeProxy"},
+		OwnedArg{Name: "metrics-port", Instead: remedy.Do("set metrics-bind-address")},
+		OwnedArg{Name: "cluster-cidr", Instead: remedy.Do("set spec.network.podCIDR")},
+		OwnedArg{Name: "proxy-mode", Instead: remedy.Do("set spec.network.kubeProxy")},
 	)
 }
 
@@ -410,7 +410,7 @@ func etcdOwned() []OwnedArg {
 		"peer-cert-*", "peer-client-cert-auth", "peer-crl-file", "peer-key-file",
 		"peer-trusted-ca-file", "trusted-ca-file", "wal-dir",
 	),
-		OwnedArg{Name: "quota-backend-bytes", Instead: "set spec.etcd.quota"},
+		OwnedArg{Name: "quota-backend-bytes", Instead: remedy.Do("set spec.etcd.quota")},
 		OwnedArg{Name: "listen-metrics-urls", Instead: onlyLoopback},
 	)
 }

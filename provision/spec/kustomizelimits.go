@@ -3,6 +3,8 @@ package spec
 import (
 	"fmt"
 
+	"clusterctl/provision/remedy"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -18,7 +20,7 @@ type KustomizeLimits struct{ indicators, objects int }
 // Add counts a text. It also applies the limits of CheckAliases, and that on the keys of a mapping.
 func (l *KustomizeLimits) Add(path string, text []byte) error {
 	exceeded := func(what string) error {
-		return &Error{Path: path, Problems: []Problem{{Message: "the kustomization reads " + what, Suggestion: "divide it into several add-ons"}}}
+		return &Error{Path: path, Problems: []Problem{{Message: "the kustomization reads " + what, Suggestion: remedy.Do("divide it into several add-ons")}}}
 	}
 	if l.indicators += countIndicators(text); l.indicators > maxKustomizeIndicators {
 		return exceeded(fmt.Sprintf("too many values: more than %d of the characters %q", maxKustomizeIndicators, indicators))

@@ -93,12 +93,12 @@ func (d *document) report(l *layer, problems ...Problem) {
 }
 
 // reportAt adds a problem about a node of a layer's tree.
-func (d *document) reportAt(n *yaml.Node, path, message string, suggestion remedy.Text) {
+func (d *document) reportAt(n *yaml.Node, path, message string, suggestion remedy.Steps) {
 	d.report(d.origin[n], Problem{Line: n.Line, Column: n.Column, Field: path, Message: message, Suggestion: suggestion})
 }
 
 // reportEntry adds a problem about an entry of extends or remove.
-func (d *document) reportEntry(l *layer, list string, i int, message string, suggestion remedy.Text) {
+func (d *document) reportEntry(l *layer, list string, i int, message string, suggestion remedy.Steps) {
 	path := field.NewPath(list).Index(i).String()
 	d.report(l, Problem{Line: l.at[path].line, Column: l.at[path].column, Field: path, Message: message, Suggestion: suggestion})
 }
@@ -136,12 +136,12 @@ func (d *document) addBase(chain []*layer, i int) {
 	child := chain[len(chain)-1]
 	name := child.Extends[i]
 	if name == "" {
-		d.reportEntry(child, "extends", i, "the list entry is empty", "fill it in or remove it")
+		d.reportEntry(child, "extends", i, "the list entry is empty", remedy.Do("fill it in or remove it"))
 		return
 	}
 	base := &layer{path: JoinPath(filepath.Dir(child.path), name), dir: filepath.Dir(d.fromCluster(child, name)), base: true}
 	if err := base.read(); err != nil {
-		suggestion := remedy.Text("write the path of a local file, relative to this file")
+		suggestion := remedy.Do("write the path of a local file, relative to this file")
 		if cause, ok := errors.AsType[*remedy.Error](err); ok {
 			err, suggestion = cause.Err, cause.Remedy
 		}
@@ -158,9 +158,9 @@ func (d *document) addBase(chain []*layer, i int) {
 		for _, l := range chain[first:] {
 			cycle = append(cycle, l.path)
 		}
-		d.reportEntry(child, "extends", i, "the files extend each other in a cycle: "+strings.Join(append(cycle, base.path), " -> "), "remove one of these references")
+		d.reportEntry(child, "extends", i, "the files extend each other in a cycle: "+strings.Join(append(cycle, base.path), " -> "), remedy.Do("remove one of these references"))
 	case len(chain)+base.levels > maxLevels:
-		d.reportEntry(child, "extends", i, fmt.Sprintf("the bases are nested more than %d levels deep", maxLevels), "list several bases in one extends field instead")
+		d.reportEntry(child, "extends", i, fmt.Sprintf("the bases are nested more than %d levels deep", maxLevels), remedy.Do("list several bases in one extends field instead"))
 	default:
 		if merged < 0 {
 			d.add(base, d.parse(base), chain)
@@ -188,7 +188,7 @@ func (d *document) split(l *layer, root *yaml.Node) {
 	r := newReader()
 	root = d.expand(r, l, nil, root)
 	if root.Kind != yaml.MappingNode {
-		r.report(nil, r.position(root), "expected a mapping of fields, found "+kindOf(root), "")
+		r.report(nil, r.position(root), "expected a mapping of fields, found "+kindOf(root), nil)
 	}
 	if len(r.problems) > 0 {
 		d.report(l, r.problems...)
@@ -217,11 +217,11 @@ func (d *document) split(l *layer, root *yaml.Node) {
 func (d *document) checkBase(root *yaml.Node) {
 	for name, want := range map[string]string{"apiVersion": APIVersion, "kind": Kind} {
 		if n := valueOf(root, name); n != nil && n.Value != want {
-			d.reportAt(n, name, fmt.Sprintf("must be %q, found %s", want, describe(n)), "")
+			d.reportAt(n, name, fmt.Sprintf("must be %q, found %s", want, describe(n)), nil)
 		}
 	}
 	if n := valueOf(root, "metadata", "name"); n != nil {
-		d.reportAt(n, "metadata.name", "must not be set in a base", "move the shared settings to a file without a name, and extend that file")
+		d.reportAt(n, "metadata.name", "must not be set in a base", remedy.Do("move the shared settings to a file without a name, and extend that file"))
 	}
 }
 
@@ -255,7 +255,7 @@ func (d *document) invalid(problems []Problem) *Error {
 		}
 		for _, p := range found {
 			p.File = l.file()
-			p.Message, p.Suggestion = withoutPasswords(p.Message), withoutPasswords(p.Suggestion)
+			p.Message, p.Suggestion = withoutPasswords(p.Message), p.Suggestion.Map(withoutPasswords)
 			out.Problems = append(out.Problems, p)
 		}
 	}

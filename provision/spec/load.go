@@ -76,7 +76,7 @@ func (d *document) decode() (*validator, error) {
 	r := newReader()
 	r.origin = d.origin
 	name := d.layers[len(d.layers)-1].path
-	c := &Cluster{File: name, Path: remedy.Word(name), Hash: d.hash()}
+	c := &Cluster{File: name, Path: name, Hash: d.hash()}
 	r.value(nil, root, reflect.ValueOf(c).Elem(), fieldInfo{})
 	c.Origins, c.Warnings = r.origins(name), r.warnings
 	problems = append(problems, explainFormat(r.problems, root)...)
@@ -139,7 +139,7 @@ func (s Syntax) document() (*yaml.Node, []Problem) {
 		if !isNull(next) {
 			return s.Roots[0], []Problem{{Line: next.Line, Column: next.Column,
 				Message:    "a spec file must contain only one YAML document",
-				Suggestion: "put each cluster in its own file"}}
+				Suggestion: remedy.Do("put each cluster in its own file")}}
 		}
 	}
 	return s.Roots[0], s.Problems
@@ -147,7 +147,7 @@ func (s Syntax) document() (*yaml.Node, []Problem) {
 
 func emptyFile(line int) Problem {
 	return Problem{Line: line, Message: "the file contains no cluster spec",
-		Suggestion: "generate a starter spec: clusterctl spec init FILE"}
+		Suggestion: remedy.Do("generate a starter spec").Run("clusterctl", "spec", "init", "FILE")}
 }
 
 func isNull(n *yaml.Node) bool {
@@ -165,7 +165,7 @@ func syntaxProblem(err error, data []byte) Problem {
 	} else if m := regexp.MustCompile(`^unknown anchor '(.*)'`).FindStringSubmatch(text); m != nil {
 		before, _, _ := bytes.Cut(data, []byte("*"+m[1]))
 		return Problem{Line: bytes.Count(before, []byte("\n")) + 1, Message: "invalid YAML: an alias refers to an unknown anchor",
-			Suggestion: "quote a value that starts with an asterisk"} // The name may be a password.
+			Suggestion: remedy.Do("quote a value that starts with an asterisk")} // The name may be a password.
 	}
 	return Problem{Line: line, Message: "invalid YAML: " + text}
 }

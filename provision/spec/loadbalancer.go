@@ -55,7 +55,7 @@ func parsePool(text string) (p AddressPool, err error) {
 	p.Last, _ = netip.ParseAddr(strings.TrimSpace(last))
 	if prefix, err := netip.ParsePrefix(text); err == nil {
 		if p = PoolOf(prefix); prefix != prefix.Masked() {
-			return p, remedy.With(fmt.Errorf("%s is ambiguous", text), "write %s for one address, or %s for the whole range %s", prefix.Addr(), prefix.Masked(), p)
+			return p, remedy.With(fmt.Errorf("%s is ambiguous", text), remedy.Do("write %s for one address, or %s for the whole range %s", prefix.Addr(), prefix.Masked(), p))
 		}
 	}
 	usable := func(a netip.Addr) bool { return a.IsGlobalUnicast() && checkAddress(a) == nil }
@@ -88,14 +88,14 @@ func (v *validator) checkLoadBalancerAddon() {
 	case s.Addons.LoadBalancer == nil:
 		return
 	case s.Provider.AWS != nil || s.Provider.GCP != nil:
-		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", "remove this field to use the provider's load balancer")
+		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", remedy.Do("remove this field to use the provider's load balancer"))
 		return
 	case len(s.Addons.LoadBalancer.Addresses) == 0:
-		v.add(path.Child("addresses"), "must list at least one address", "")
+		v.add(path.Child("addresses"), "must list at least one address", nil)
 	}
 	const strictARP = "ipvs-strict-arp"
 	if strict, err := strconv.ParseBool(s.Kubernetes.KubeProxyArgs[strictARP]); err == nil && !strict && s.Network.KubeProxy == "ipvs" {
-		v.add(at("kubernetes", "kubeProxyArgs").Key(strictARP), "must be true when spec.addons.loadBalancer is set", "")
+		v.add(at("kubernetes", "kubeProxyArgs").Key(strictARP), "must be true when spec.addons.loadBalancer is set", nil)
 	}
 	v.checkAddressPools(path.Child("addresses"), s.Addons.LoadBalancer.Addresses)
 }
@@ -110,15 +110,15 @@ func (v *validator) checkAddressPools(list *field.Path, entries []string) {
 			continue
 		}
 		if err != nil {
-			v.add(path, err.Error(), "")
+			v.add(path, err.Error(), nil)
 			continue
 		}
 		if !v.c.Spec.Network.IsDualStack() && pool.First.Is6() != v.c.IsIPv6() {
-			v.add(path, "must have the same IP family as spec.network.serviceCIDR", "")
+			v.add(path, "must have the same IP family as spec.network.serviceCIDR", nil)
 		}
 		for _, r := range taken {
 			if pool.overlaps(r.AddressPool) {
-				v.add(path, fmt.Sprintf("%s overlaps %s", text, v.user(r.path)), "")
+				v.add(path, fmt.Sprintf("%s overlaps %s", text, v.user(r.path)), nil)
 			}
 		}
 		taken = append(taken, reservation{pool, path})

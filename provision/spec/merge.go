@@ -96,7 +96,7 @@ func (d *document) merge(path *field.Path, inherited, over *yaml.Node, s shape) 
 		return inherited
 	case isNull(over), list && over.Kind == yaml.SequenceNode && len(over.Content) == 0 && len(inherited.Content) > 0:
 		d.reportAt(over, pathText(path), "an empty value does not remove what "+d.origin[inherited].path+" sets",
-			remedy.Textf("to remove it, list %s in the top-level field remove", pathText(path)))
+			remedy.Do("to remove it, list %s in the top-level field remove", pathText(path)))
 	case inherited.Kind != over.Kind:
 	case inherited.Style&yaml.TaggedStyle != 0 && !s.is(reflect.Interface):
 		return inherited // The reader reports the tag.
@@ -178,12 +178,12 @@ func remove(n *yaml.Node, s shape, path string) bool {
 }
 
 // whyNotRemoved explains an entry of remove that matches nothing.
-func whyNotRemoved(s shape, path string) (string, remedy.Text) {
+func whyNotRemoved(s shape, path string) (string, remedy.Steps) {
 	steps := strings.Split(dottedPath(path), ".")
 	for _, step := range steps[:len(steps)-1] {
 		if s = s.child(step); s.is(reflect.Slice) && s.child("").is(reflect.Struct) && s.entryKey() == "" {
-			return fmt.Sprintf("cannot remove %q: the entries of %s have no names", path, step), "set the whole list in this file, which replaces the inherited one"
+			return fmt.Sprintf("cannot remove %q: the entries of %s have no names", path, step), remedy.Do("set the whole list in this file, which replaces the inherited one")
 		}
 	}
-	return fmt.Sprintf("no base sets %q", path), "correct the path or delete this entry; put list entries in brackets, as in spec.workers[gpu]"
+	return fmt.Sprintf("no base sets %q", path), remedy.Do("correct the path or delete this entry").Then("put list entries in brackets, as in spec.workers[gpu]")
 }

@@ -41,25 +41,25 @@ func (v *validator) checkNetwork() {
 		}
 	}
 	if n.DaemonSet != "" && n.CNI != "none" {
-		v.add(at("network", "daemonSet"), "applies only to a custom CNI, but the CNI is "+n.CNI, "remove this field, or set spec.network.cni: none")
+		v.add(at("network", "daemonSet"), "applies only to a custom CNI, but the CNI is "+n.CNI, remedy.Do("remove this field, or set spec.network.cni: none"))
 	}
 	if n.DaemonSet != "" && strings.Count(n.DaemonSet, "/") != 1 {
-		v.add(at("network", "daemonSet"), fmt.Sprintf("must be a namespace and a name, such as kube-system/cilium, got %q", n.DaemonSet), "")
+		v.add(at("network", "daemonSet"), fmt.Sprintf("must be a namespace and a name, such as kube-system/cilium, got %q", n.DaemonSet), nil)
 	}
 	if n.Rollout != "" && n.Agent() == "" {
-		v.add(at("network", "rollout"), "applies only to a CNI with a DaemonSet", "remove this field")
+		v.add(at("network", "rollout"), "applies only to a CNI with a DaemonSet", remedy.Do("remove this field"))
 	}
 	if n.MTU > 0 && n.CNI == "none" {
-		v.add(at("network", "mtu"), "is not valid with cni: none", "configure the MTU in your CNI")
+		v.add(at("network", "mtu"), "is not valid with cni: none", remedy.Do("configure the MTU in your CNI"))
 	}
 	if n.VXLANPort > 0 && n.CNI == "none" {
-		v.add(at("network", "vxlanPort"), "is not valid with cni: none", "configure the port in your CNI")
+		v.add(at("network", "vxlanPort"), "is not valid with cni: none", remedy.Do("configure the port in your CNI"))
 	}
 	if n.VXLANPort == 7946 {
-		v.add(at("network", "vxlanPort"), "must not be 7946, which MetalLB uses", "")
+		v.add(at("network", "vxlanPort"), "must not be 7946, which MetalLB uses", nil)
 	}
 	if n.MTU > 0 && n.MTU < 1280 && n.HasIPv6() {
-		v.add(at("network", "mtu"), "must be at least 1280 with IPv6", "")
+		v.add(at("network", "mtu"), "must be at least 1280 with IPv6", nil)
 	}
 	v.checkTunnelPeers()
 	v.checkDomain()
@@ -72,24 +72,24 @@ func (v *validator) checkNetwork() {
 // whoever wrote them meant something else than what they get.
 func (v *validator) checkRange(path *field.Path, text string) (p netip.Prefix, ok bool) {
 	if strings.Contains(text, ",") {
-		v.add(path, fmt.Sprintf("must be a single CIDR, got %q", text), "keep only one CIDR")
+		v.add(path, fmt.Sprintf("must be a single CIDR, got %q", text), remedy.Do("keep only one CIDR"))
 		return p, false
 	}
 	p, err := netip.ParsePrefix(text)
 	if err != nil {
-		var suggestion remedy.Text
+		var suggestion remedy.Steps
 		if a, e := netip.ParseAddr(text); e == nil && a.Zone() == "" {
-			suggestion = remedy.Textf("add a prefix length, such as %s/16", text)
+			suggestion = remedy.Do("add a prefix length, such as %s/16", text)
 		}
 		v.add(path, fmt.Sprintf("must be a CIDR such as 10.244.0.0/16, got %q", text), suggestion)
 		return p, false
 	}
 	if p.Addr().Is4In6() {
-		v.add(path, fmt.Sprintf("must be a plain IPv4 or IPv6 range; %s is an IPv4 range in IPv6 notation", text), "")
+		v.add(path, fmt.Sprintf("must be a plain IPv4 or IPv6 range; %s is an IPv4 range in IPv6 notation", text), nil)
 		return p, false
 	}
 	if p != p.Masked() {
-		v.add(path, fmt.Sprintf("%s has host bits set", p), remedy.Textf("write %s", p.Masked()))
+		v.add(path, fmt.Sprintf("%s has host bits set", p), remedy.Do("write %s", p.Masked()))
 	}
 	return p.Masked(), true
 }
@@ -99,9 +99,9 @@ func (v *validator) checkServiceSize(p netip.Prefix) {
 	total := p.Addr().BitLen()
 	switch bits := total - p.Bits(); {
 	case bits > maxServiceBits:
-		v.add(path, fmt.Sprintf("%s is larger than kube-apiserver allows: the prefix must be /%d or longer", p, total-maxServiceBits), "")
+		v.add(path, fmt.Sprintf("%s is larger than kube-apiserver allows: the prefix must be /%d or longer", p, total-maxServiceBits), nil)
 	case bits < minServiceBits:
-		v.add(path, fmt.Sprintf("%s is too small: cluster DNS uses the %dth address, so the prefix must be /%d or shorter", p, dnsIndex, total-minServiceBits), "")
+		v.add(path, fmt.Sprintf("%s is too small: cluster DNS uses the %dth address, so the prefix must be /%d or shorter", p, dnsIndex, total-minServiceBits), nil)
 	}
 }
 
@@ -115,20 +115,20 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 	total := pods.Addr().BitLen()
 	switch {
 	case mask < pods.Bits():
-		v.add(path, fmt.Sprintf("each node's /%d range would be larger than the whole podCIDR %s", mask, pods), "")
+		v.add(path, fmt.Sprintf("each node's /%d range would be larger than the whole podCIDR %s", mask, pods), nil)
 		return
 	case mask > total-2:
-		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: %s must be at most %d", mask, name, total-2), "")
+		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: %s must be at most %d", mask, name, total-2), nil)
 		return
 	case mask-pods.Bits() > maxNodeBits:
 		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into too many node ranges; kube-controller-manager allows at most %d", mask, pods, 1<<maxNodeBits),
-			remedy.Textf("set %s to %d or a shorter prefix length", name, pods.Bits()+maxNodeBits))
+			remedy.Do("set %s to %d or a shorter prefix length", name, pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()
 	if hosts > blocks {
 		v.add(at("network", "podCIDR"), fmt.Sprintf("%s with %s %d has room for only %s, but the spec has %s",
-			pods, name, mask, english.Plural(blocks, "node", ""), english.Plural(hosts, "node", "")), remedy.Textf("use a larger podCIDR, or increase %s", name))
+			pods, name, mask, english.Plural(blocks, "node", ""), english.Plural(hosts, "node", "")), remedy.Do("use a larger podCIDR, or increase %s", name))
 	}
 }
 
@@ -142,7 +142,7 @@ func (v *validator) checkSubnetSize(p netip.Prefix) {
 			enough++
 		}
 		v.add(at("provider", "local", "subnet"), fmt.Sprintf("%s is too small: it has %d addresses, but %d are needed (%s and 3 reserved addresses)",
-			p, 1<<bits, hosts+others, english.Plural(hosts, "host", "")), remedy.Textf("use a larger subnet, such as a /%d", p.Addr().BitLen()-enough))
+			p, 1<<bits, hosts+others, english.Plural(hosts, "host", "")), remedy.Do("use a larger subnet, such as a /%d", p.Addr().BitLen()-enough))
 	}
 }
 
@@ -151,9 +151,9 @@ func (v *validator) checkDomain() {
 	if len(content.IsDNS1123Subdomain(domain)) == 0 {
 		return
 	}
-	var suggestion remedy.Text
+	var suggestion remedy.Steps
 	if fixed := strings.ToLower(strings.Trim(domain, ".")); len(content.IsDNS1123Subdomain(fixed)) == 0 {
-		suggestion = remedy.Textf("write %s", fixed)
+		suggestion = remedy.Do("write %s", fixed)
 	}
 	v.add(path, fmt.Sprintf("must be a DNS name such as cluster.local, got %q", domain), suggestion)
 }
@@ -166,7 +166,7 @@ func (v *validator) checkUpstreams() {
 	v.checkServers(at("network", "upstreamDNS"), v.c.Spec.Network.UpstreamDNS)
 	for _, path := range []*field.Path{at("network", "upstreamDNS"), at("addons", "dns", "zones")} {
 		if v.c.Spec.Addons.DNS.Server == "none" && v.isSet(path) {
-			v.add(path, "configures clusterctl's CoreDNS, but spec.addons.dns.server is none", "remove one of them")
+			v.add(path, "configures clusterctl's CoreDNS, but spec.addons.dns.server is none", remedy.Do("remove one of them"))
 		}
 	}
 }
@@ -178,19 +178,19 @@ func (v *validator) checkServers(list *field.Path, servers []string) {
 		a, err := upstreamAddress(text)
 		switch {
 		case err != nil:
-			v.add(path, fmt.Sprintf("must be an IP address, with or without port, got %q", text), "")
+			v.add(path, fmt.Sprintf("must be an IP address, with or without port, got %q", text), nil)
 		case a.IsLoopback():
-			v.add(path, fmt.Sprintf("%s is a loopback address, so CoreDNS would forward queries to itself", a), "list the upstream servers of the host's local resolver instead")
+			v.add(path, fmt.Sprintf("%s is a loopback address, so CoreDNS would forward queries to itself", a), remedy.Do("list the upstream servers of the host's local resolver instead"))
 		case slices.Contains(v.c.DNSAddresses(), a):
-			v.add(path, fmt.Sprintf("%s is the address of cluster DNS itself: queries would loop", a), "")
+			v.add(path, fmt.Sprintf("%s is the address of cluster DNS itself: queries would loop", a), nil)
 		default:
 			if err := checkAddress(a); err != nil {
-				v.add(path, err.Error(), "")
+				v.add(path, err.Error(), nil)
 			}
 		}
 	}
 	if n := len(servers); n > maxUpstreams {
-		v.add(list, fmt.Sprintf("has %d servers, but CoreDNS supports at most %d", n, maxUpstreams), "")
+		v.add(list, fmt.Sprintf("has %d servers, but CoreDNS supports at most %d", n, maxUpstreams), nil)
 	}
 }
 
@@ -339,7 +339,7 @@ func checkHostname(s string) error {
 func checkAddress(a netip.Addr) error {
 	switch {
 	case a.Zone() != "":
-		return remedy.With(fmt.Errorf("the IPv6 zone %%%s is not valid on other hosts", a.Zone()), "write the address without it")
+		return remedy.With(fmt.Errorf("the IPv6 zone %%%s is not valid on other hosts", a.Zone()), remedy.Do("write the address without it"))
 	case a.Is4In6():
 		return fmt.Errorf("must be written as the plain IPv4 address %s, got %s", a.Unmap(), a)
 	case a.IsUnspecified():
@@ -355,12 +355,12 @@ func (v *validator) checkEndpoint() {
 	path := at("controlPlane", "endpoint")
 	if text := v.c.Spec.ControlPlane.Endpoint; text != "" {
 		if _, _, err := parseEndpoint(text); err != nil {
-			v.add(path, err.Error(), "write a host name or IP address, and add :PORT if the port is not 6443")
+			v.add(path, err.Error(), remedy.Do("write a host name or IP address, and add :PORT if the port is not 6443"))
 		}
 	}
 	for i, san := range v.c.Spec.ControlPlane.CertSANs {
 		if err := checkHostname(strings.TrimPrefix(san, "*.")); err != nil {
-			v.add(at("controlPlane", "certSANs").Index(i), err.Error(), "")
+			v.add(at("controlPlane", "certSANs").Index(i), err.Error(), nil)
 		}
 	}
 }

@@ -34,16 +34,16 @@ var plainDir = regexp.MustCompile(`^(/\.?[\w-][\w.-]*)+$`)
 func (v *validator) checkNodeSettings() {
 	for h, path := range v.c.hosts() {
 		if h.KubeletDir != "" && !plainDir.MatchString(h.KubeletDir) {
-			v.add(path.Child("kubeletDir"), fmt.Sprintf("must be an absolute path of letters, digits, dots, dashes and underscores, without a trailing slash, got %q", h.KubeletDir), "")
+			v.add(path.Child("kubeletDir"), fmt.Sprintf("must be an absolute path of letters, digits, dots, dashes and underscores, without a trailing slash, got %q", h.KubeletDir), nil)
 		}
 	}
 	for i, h := range v.c.Spec.Etcd.Hosts {
 		path := at("etcd", "hosts").Index(i)
 		if len(h.StaticPods) > 0 {
-			v.add(path.Child("staticPods"), "cannot run on a dedicated etcd host, which has no kubelet", "")
+			v.add(path.Child("staticPods"), "cannot run on a dedicated etcd host, which has no kubelet", nil)
 		}
 		if h.KubeletDir != "" {
-			v.add(path.Child("kubeletDir"), "cannot be set on a dedicated etcd host, which has no kubelet", "")
+			v.add(path.Child("kubeletDir"), "cannot be set on a dedicated etcd host, which has no kubelet", nil)
 		}
 	}
 }

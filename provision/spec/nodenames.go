@@ -28,12 +28,12 @@ func (v *validator) checkNodeName(path *field.Path, name string) {
 		return
 	}
 	if len(name) > content.DNS1123SubdomainMaxLength {
-		v.add(path, fmt.Sprintf("must have at most %d characters, has %d", content.DNS1123SubdomainMaxLength, len(name)), "")
+		v.add(path, fmt.Sprintf("must have at most %d characters, has %d", content.DNS1123SubdomainMaxLength, len(name)), nil)
 		return
 	}
-	var suggestion remedy.Text
+	var suggestion remedy.Steps
 	if fixed := strings.Trim(strings.NewReplacer("_", "-", " ", "-").Replace(name), ".-"); len(content.IsDNS1123Subdomain(fixed)) == 0 {
-		suggestion = remedy.Textf("write %s", fixed)
+		suggestion = remedy.Do("write %s", fixed)
 	}
 	v.add(path, fmt.Sprintf("must be a DNS name (letters, digits, hyphens and dots), got %q", name), suggestion)
 }

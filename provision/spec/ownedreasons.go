@@ -5,7 +5,7 @@ import "slices"
 // reason explains a managed argument that no spec field replaces. It starts with a colon, or is empty.
 func (o OwnedArg) reason() string {
 	for _, r := range ownedReasons() {
-		if o.Instead == "" && slices.Contains(r.names, o.Name) {
+		if len(o.Instead) == 0 && slices.Contains(r.names, o.Name) {
 			return ": " + r.text
 		}
 	}

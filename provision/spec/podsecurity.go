@@ -19,12 +19,12 @@ func (v *validator) checkPodSecurityExemptions() {
 	}
 	for i, name := range e.Usernames {
 		if name == "" {
-			v.add(path.Child("usernames").Index(i), "must not be empty", "")
+			v.add(path.Child("usernames").Index(i), "must not be empty", nil)
 		}
 	}
 	for i, name := range e.RuntimeClasses {
 		for _, problem := range content.IsDNS1123Subdomain(name) {
-			v.add(path.Child("runtimeClasses").Index(i), problem, "")
+			v.add(path.Child("runtimeClasses").Index(i), problem, nil)
 		}
 	}
 }

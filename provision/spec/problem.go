@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -24,7 +25,7 @@ type Problem struct {
 	// Message says what is wrong.
 	Message string `json:"message"`
 	// Suggestion says what to write instead; may be empty.
-	Suggestion remedy.Text `json:"suggestion,omitempty"`
+	Suggestion remedy.Steps `json:"suggestion,omitempty"`
 	// BlocksUp is set for a warning about a value that cannot work as written. It fails spec validate and blocks up, but no recovery.
 	BlocksUp bool `json:"-"`
 	// Check is set for a warning that a plan reports under a dedicated check.
@@ -40,17 +41,14 @@ func (c *Cluster) Unworkable() error {
 	return &Error{Path: c.File, Problems: problems}
 }
 
-// String is the problem without its place: field: message; suggestion.
-func (p Problem) String() string {
-	var b strings.Builder
+// String returns the problem without its position.
+func (p Problem) String() string { return p.explain("").String() }
+
+func (p Problem) explain(position string) remedy.Problem {
 	if p.Field != "" {
-		b.WriteString(p.Field + ": ")
+		position += p.Field + ": "
 	}
-	b.WriteString(p.Message)
-	if p.Suggestion != "" {
-		b.WriteString("; " + string(p.Suggestion))
-	}
-	return b.String()
+	return remedy.Problem{Context: position, Cause: p.Message, Steps: p.Suggestion}
 }
 
 // Error is everything that is wrong in one spec file, sorted by line.
@@ -66,15 +64,17 @@ type Error struct {
 const maxListedProblems = 100
 
 // Error has one line per problem: file:line: field: message; suggestion.
-func (e *Error) Error() string {
-	var lines []string
+func (e *Error) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *Error) Explain() (out remedy.Problems) {
 	for _, p := range e.Problems[:min(len(e.Problems), maxListedProblems)] {
-		lines = append(lines, fmt.Sprintf("%s:%d: %s", cmp.Or(p.File, e.Path), max(p.Line, 1), p))
+		out = append(out, p.explain(fmt.Sprintf("%s:%d: ", cmp.Or(p.File, e.Path), max(p.Line, 1))))
 	}
-	if len(e.Problems) > len(lines) {
-		lines = append(lines, fmt.Sprintf("%s: only the first %d of %d problems are listed", e.Path, len(lines), len(e.Problems)))
+	if len(e.Problems) > len(out) {
+		out = append(out, remedy.Problemf("%s: only the first %d of %d problems are listed", e.Path, len(out), len(e.Problems)))
 	}
-	return strings.Join(lines, "\n")
+	return out
 }
 
 // ExitCode is the process's exit code for a spec that is wrong.
@@ -98,34 +98,34 @@ func sortProblems(problems []Problem) []Problem {
 			cmp.Compare(a.Column, b.Column),
 			strings.Compare(a.Field, b.Field),
 			strings.Compare(a.Message, b.Message),
-			cmp.Compare(a.Suggestion, b.Suggestion))
+			cmp.Compare(a.Suggestion.String(), b.Suggestion.String()))
 	})
-	return slices.Compact(problems)
+	return slices.CompactFunc(problems, func(a, b Problem) bool { return reflect.DeepEqual(a, b) })
 }
 
 // suggestField says what the unknown field name probably is: a neighbour's misspelling first,
 // then a field of another object, then whatever comes near.
-func suggestField(name, from string, here []fieldInfo, homes map[string][]string) remedy.Text {
+func suggestField(name, from string, here []fieldInfo, homes map[string][]string) remedy.Steps {
 	if from == "spec.controlPlane.taints" {
-		return "to keep workloads off the control planes or to allow them there, set spec.controlPlane.schedulable"
+		return remedy.Do("to keep workloads off the control planes or to allow them there, set spec.controlPlane.schedulable")
 	}
 	var names []string
 	for _, f := range here {
 		names = append(names, f.name)
 	}
 	if near, d := nearest(name, names); d <= 1 {
-		return remedy.Textf("did you mean %s?", near)
+		return remedy.Do("did you mean %s?", near)
 	}
 	if at := closest(homes[name], from); len(at) > 0 {
 		return elsewhere(name, at)
 	}
 	if near, d := nearest(name, names); d <= max(2, len(name)/3) {
-		return remedy.Textf("did you mean %s?", near)
+		return remedy.Do("did you mean %s?", near)
 	}
 	if near, d := nearest(name, slices.Sorted(maps.Keys(homes))); d <= 2 && d < len(name)-1 && len(closest(homes[near], from)) > 0 {
 		return elsewhere(near, closest(homes[near], from))
 	}
-	return remedy.Textf("valid fields: %s", strings.Join(names, ", "))
+	return remedy.Do("valid fields: %s", strings.Join(names, ", "))
 }
 
 // closest orders the places of a field for a suggestion at the path from. Inside a provider, only its own places count if
@@ -154,7 +154,7 @@ func closest(homes []string, from string) []string {
 
 // elsewhere names the places where a field belongs, without those below the top level of the spec that have one of the
 // same name for a part of theirs.
-func elsewhere(name string, homes []string) remedy.Text {
+func elsewhere(name string, homes []string) remedy.Steps {
 	var places []string
 	for _, h := range homes {
 		if h != "spec" && slices.Contains(homes, "spec") {
@@ -169,15 +169,15 @@ func elsewhere(name string, homes []string) remedy.Text {
 	if len(places) > most {
 		places = append(places[:most-1], fmt.Sprintf("%d other places", len(places)-most+1))
 	}
-	return remedy.Textf("did you mean %s under %s?", name, strings.Join(places, " or "))
+	return remedy.Do("did you mean %s under %s?", name, strings.Join(places, " or "))
 }
 
 // suggestValue says which allowed value was probably meant, or lists all.
-func suggestValue(got string, allowed []string) remedy.Text {
+func suggestValue(got string, allowed []string) remedy.Steps {
 	if near, d := nearest(got, allowed); d <= 2 && d < len(got) {
-		return remedy.Textf("did you mean %s?", near)
+		return remedy.Do("did you mean %s?", near)
 	}
-	return ""
+	return nil
 }
 
 // nearest gives the candidate with the fewest edits from name and how many those are; upper and
@@ -234,7 +234,7 @@ func (d distinct) add(value string, path *field.Path, what string) {
 		return
 	}
 	if first, ok := d.first[value]; ok {
-		d.v.add(path, fmt.Sprintf(what+" is already used by %s", value, d.v.where(first)), "")
+		d.v.add(path, fmt.Sprintf(what+" is already used by %s", value, d.v.where(first)), nil)
 		return
 	}
 	d.first[value] = path

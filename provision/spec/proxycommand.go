@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -21,9 +23,9 @@ func (v *validator) checkProxyCommand(path *field.Path, argv []string, extra ...
 		used := proxyToken.FindAllString(arg, -1)
 		switch {
 		case slices.ContainsFunc(used, func(token string) bool { return !slices.Contains(tokens, token) }):
-			v.add(path.Index(i), "has an unknown token; this provider supports "+strings.Join(tokens, ", "), "")
+			v.add(path.Index(i), "has an unknown token; this provider supports "+strings.Join(tokens, ", "), nil)
 		case i == 0 && len(used) > 0:
-			v.add(path.Index(i), "must be only the program, without tokens", "write each argument as a separate list entry")
+			v.add(path.Index(i), "must be only the program, without tokens", remedy.Do("write each argument as a separate list entry"))
 		}
 	}
 }
@@ -31,10 +33,10 @@ func (v *validator) checkProxyCommand(path *field.Path, argv []string, extra ...
 func (v *validator) checkCloudProxy(path *field.Path, c CloudSettings, access CloudAccess) {
 	v.checkProxyCommand(path.Child("proxyCommand"), c.ProxyCommand, "%i", "%z")
 	if c.UseSSHConfig && len(c.ProxyCommand) > 0 {
-		v.add(path.Child("useSSHConfig"), "cannot be used with proxyCommand", "")
+		v.add(path.Child("useSSHConfig"), "cannot be used with proxyCommand", nil)
 	}
 	if c.HasProxy() && access.SSH == "bastion" {
-		v.add(path.Child("access", "ssh"), "must be private or public with a proxy command, which replaces the bastion", "")
+		v.add(path.Child("access", "ssh"), "must be private or public with a proxy command, which replaces the bastion", nil)
 	}
 }
 

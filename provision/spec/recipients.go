@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/provision/remedy"
+
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	"golang.org/x/crypto/ssh"
@@ -87,7 +89,7 @@ func isPostQuantum(r age.Recipient) bool {
 
 // checkRecipients only warns about samples, because a restore and a revocation must work with a spec that has them.
 func (v *validator) checkRecipients() {
-	const replace = "use a public key from age-keygen (age1...), or a line of an SSH .pub file"
+	var replace = remedy.Do("use a public key from age-keygen (age1...), or a line of an SSH .pub file")
 	for i, text := range v.c.Spec.State.AgeRecipients {
 		path := at("state", "ageRecipients").Index(i)
 		switch _, err := ParseAgeRecipient(text); {
@@ -103,6 +105,6 @@ func (v *validator) checkRecipients() {
 	}
 	if v.c.Spec.State.MixedRecipients() != nil {
 		v.blockUp(at("state", "ageRecipients"), "mixes post-quantum keys (age1pq...) with SSH keys or other age keys, and age cannot encrypt for both",
-			"use only post-quantum keys, or replace each of them with a new key: age-keygen -pq=false")
+			remedy.Do("use only post-quantum keys, or replace each of them with a new key").Run("age-keygen", "-pq=false"))
 	}
 }

@@ -142,12 +142,12 @@ func (v *validator) checkBundleSource() {
 	}
 	place, ok := strings.CutPrefix(b.Registry, "oci://")
 	if hasCredentials(b.Registry) {
-		v.add(at("bundle", "registry"), "must not contain credentials", "remove the part before the @, and log in with \"docker login\"")
+		v.add(at("bundle", "registry"), "must not contain credentials", remedy.Do("remove the part before the @, and log in with \"docker login\""))
 	} else if _, name, named := strings.Cut(place, "/"); !ok || !named || name == "" || strings.ContainsAny(name, "@: ") {
-		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "use a value such as oci://registry.example.com/bundles, without a tag (the tag is always the Kubernetes version)")
+		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), remedy.Do("use a value such as oci://registry.example.com/bundles, without a tag (the tag is always the Kubernetes version)"))
 	}
 	if (b.KeyPath == "") == (b.Digest == "") {
-		v.add(at("bundle"), "requires exactly one of keyPath and digest", "set keyPath to the public key that verifies the bundle, or set digest to the value that \"bundle push\" prints")
+		v.add(at("bundle"), "requires exactly one of keyPath and digest", remedy.Do("set keyPath to the public key that verifies the bundle, or set digest to the value that \"bundle push\" prints"))
 	}
 }
 
@@ -165,14 +165,14 @@ func (v *validator) checkRegistries() {
 		entry := at("registries").Index(i)
 		names.add(r.Name, entry.Child("name"), "the registry %s")
 		if u, err := url.Parse("https://" + r.Name); r.Name != AnyRegistry && (err != nil || u.Host != r.Name || r.Name == "") {
-			suggestion := remedy.Text("")
+			var suggestion remedy.Steps
 			if err == nil && u.Host != "" && !strings.Contains(r.Name, "://") {
-				suggestion = remedy.Textf("write %s", u.Host)
+				suggestion = remedy.Do("write %s", u.Host)
 			}
 			v.add(entry.Child("name"), fmt.Sprintf("must be a host, with or without port, got %q", r.Name), suggestion)
 		}
 		if len(r.Servers) == 0 {
-			v.add(entry.Child("servers"), "must list at least one server", "")
+			v.add(entry.Child("servers"), "must list at least one server", nil)
 		}
 		servers := v.distinct()
 		for n, s := range r.Servers {
@@ -191,13 +191,13 @@ func (v *validator) checkURL(path *field.Path, text string, schemes ...string) {
 	u, err := url.Parse(text)
 	switch {
 	case err == nil && (u.User != nil || strings.Contains(u.Fragment, "@")), err != nil && hasCredentials(text):
-		v.add(path, "must not contain credentials", "remove the part before the @")
+		v.add(path, "must not contain credentials", remedy.Do("remove the part before the @"))
 	case err != nil && slices.Contains(schemes, strings.Split(text, "://")[0]):
-		v.add(path, "must be a URL with a valid host, port and path", "")
+		v.add(path, "must be a URL with a valid host, port and path", nil)
 	case err != nil || u.Hostname() == "" || !slices.Contains(schemes, u.Scheme):
-		v.add(path, "must be a URL that begins with "+strings.Join(schemes, ":// or ")+"://", "")
+		v.add(path, "must be a URL that begins with "+strings.Join(schemes, ":// or ")+"://", nil)
 	case u.RawQuery != "" || u.Fragment != "":
-		v.add(path, "must not have a query or fragment", "remove everything from the first ? or #")
+		v.add(path, "must not have a query or fragment", remedy.Do("remove everything from the first ? or #"))
 	}
 }
 
@@ -209,12 +209,12 @@ func hasCredentials(address string) bool {
 func (v *validator) checkCredentials(path *field.Path, c Credentials) {
 	switch {
 	case (c.PasswordVariable == "") == (c.PasswordPath == ""):
-		v.add(path, "requires exactly one password source", "set passwordVariable or passwordPath")
+		v.add(path, "requires exactly one password source", remedy.Do("set passwordVariable or passwordPath"))
 	case c.PasswordVariable != "" && !variableName.MatchString(c.PasswordVariable):
-		v.add(path.Child("passwordVariable"), "is not a valid environment variable name", "specify the variable's name, not the password")
+		v.add(path.Child("passwordVariable"), "is not a valid environment variable name", remedy.Do("specify the variable's name, not the password"))
 	}
 	if c.Username == "" || strings.Contains(c.Username, ":") {
-		v.add(path.Child("username"), "must be a name without a colon", "")
+		v.add(path.Child("username"), "must be a name without a colon", nil)
 	}
 }
 
@@ -226,10 +226,10 @@ func (v *validator) checkRuntimeClasses() {
 		names.add(r.Name, path.Child("name"), "the runtime class %s")
 		v.checkLabel(path.Child("name"), r.Name)
 		if r.Name == "runc" {
-			v.add(path.Child("name"), "the name \"runc\" is reserved for the default runtime", "choose another name")
+			v.add(path.Child("name"), "the name \"runc\" is reserved for the default runtime", remedy.Do("choose another name"))
 		}
 		if r.BinaryPath != "" && r.Type != RuncShim {
-			v.add(path.Child("binaryPath"), "works only with the default runtime type, "+RuncShim, remedy.Textf("remove either binaryPath or \"type: %s\"", r.Type))
+			v.add(path.Child("binaryPath"), "works only with the default runtime type, "+RuncShim, remedy.Do("remove either binaryPath or \"type: %s\"", r.Type))
 		}
 	}
 }

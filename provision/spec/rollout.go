@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/labels"
 	apischema "k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -124,7 +126,7 @@ func (v *validator) checkRollouts() {
 	v.checkRolloutWait(path.Child("workloadTimeout"), policy.WorkloadTimeout, 0)
 	for i, p := range v.c.Spec.Workers {
 		if p.MaxUnavailable != "" && !maxUnavailable.MatchString(p.MaxUnavailable) {
-			v.add(at("workers").Index(i).Child("maxUnavailable"), fmt.Sprintf("must be a positive number or percentage, such as 2 or 10%%, got %q", p.MaxUnavailable), "")
+			v.add(at("workers").Index(i).Child("maxUnavailable"), fmt.Sprintf("must be a positive number or percentage, such as 2 or 10%%, got %q", p.MaxUnavailable), nil)
 		}
 	}
 	taken := map[string]bool{WorkloadsCheck: true}
@@ -132,9 +134,9 @@ func (v *validator) checkRollouts() {
 		here := path.Child("checks").Index(i)
 		switch {
 		case len(validation.IsDNS1123Label(c.Name)) > 0:
-			v.add(here.Child("name"), fmt.Sprintf("must consist of lowercase letters, digits and hyphens, got %q", c.Name), "")
+			v.add(here.Child("name"), fmt.Sprintf("must consist of lowercase letters, digits and hyphens, got %q", c.Name), nil)
 		case taken[c.Name]:
-			v.add(here.Child("name"), fmt.Sprintf("another check or the built-in wait is already named %q", c.Name), "")
+			v.add(here.Child("name"), fmt.Sprintf("another check or the built-in wait is already named %q", c.Name), nil)
 		}
 		taken[c.Name] = true
 		v.checkRolloutCheck(here, c)
@@ -150,21 +152,21 @@ func (v *validator) checkRolloutCheck(path *field.Path, c RolloutCheck) {
 	v.checkRolloutWait(path.Child("timeout"), c.Timeout, time.Second)
 	switch {
 	case len(c.Command) > 0 && (c.Objects != nil || c.Expression != ""):
-		v.add(path.Child("command"), "cannot be used with objects or expression", "")
+		v.add(path.Child("command"), "cannot be used with objects or expression", nil)
 	case len(c.Command) > 0:
 		v.checkCommand(path.Child("command"), c.Command)
 	case c.Objects == nil || strings.TrimSpace(c.Expression) == "":
-		v.add(path, "needs objects and expression, or command", "")
+		v.add(path, "needs objects and expression, or command", nil)
 	default:
 		path = path.Child("objects")
 		if version, err := apischema.ParseGroupVersion(c.Objects.APIVersion); err != nil || version.Version == "" {
-			v.add(path.Child("apiVersion"), fmt.Sprintf("must be an API version, such as v1 or apps/v1, got %q", c.Objects.APIVersion), "")
+			v.add(path.Child("apiVersion"), fmt.Sprintf("must be an API version, such as v1 or apps/v1, got %q", c.Objects.APIVersion), nil)
 		}
 		if c.Objects.Kind == "" {
-			v.add(path.Child("kind"), "is required", "")
+			v.add(path.Child("kind"), "is required", nil)
 		}
 		if _, err := labels.Parse(c.Objects.Selector); err != nil {
-			v.add(path.Child("selector"), "invalid label selector: "+err.Error(), "")
+			v.add(path.Child("selector"), "invalid label selector: "+err.Error(), nil)
 		}
 	}
 }
@@ -172,12 +174,12 @@ func (v *validator) checkRolloutCheck(path *field.Path, c RolloutCheck) {
 func (v *validator) checkPodWait(path *field.Path, w PodWait) {
 	v.checkRolloutWait(path.Child("timeout"), w.Timeout, time.Second)
 	if w.Namespace != "" && len(validation.IsDNS1123Label(w.Namespace)) > 0 {
-		v.add(path.Child("namespace"), fmt.Sprintf("must be the name of a namespace, got %q", w.Namespace), "")
+		v.add(path.Child("namespace"), fmt.Sprintf("must be the name of a namespace, got %q", w.Namespace), nil)
 	}
 	if selector, err := labels.Parse(w.Selector); err != nil {
-		v.add(path.Child("selector"), "invalid label selector: "+err.Error(), "")
+		v.add(path.Child("selector"), "invalid label selector: "+err.Error(), nil)
 	} else if selector.Empty() && w.Namespace == "" {
-		v.add(path, "needs namespace or selector", "")
+		v.add(path, "needs namespace or selector", nil)
 	}
 }
 
@@ -193,19 +195,19 @@ var shellSyntax = regexp.MustCompile(`^(--?[-\w]+=)?(\$\{?\w+\}?$|~/)|^(&&|\|\|?
 // checkCommand also warns of what only a shell would understand.
 func (v *validator) checkCommand(path *field.Path, argv []string) {
 	if len(argv) == 0 || argv[0] == "" {
-		v.add(path, "must start with the program to run", "")
+		v.add(path, "must start with the program to run", nil)
 		return
 	}
 	if strings.Contains(argv[0], " ") {
-		v.warn(path.Index(0), "has a space, which counts as part of the program's name", "write each argument as a separate list entry")
+		v.warn(path.Index(0), "has a space, which counts as part of the program's name", remedy.Do("write each argument as a separate list entry"))
 	}
 	if i := slices.IndexFunc(argv, shellSyntax.MatchString); i >= 0 && !slices.Contains(argv[:i], "-c") {
-		v.warn(path.Index(i), "is passed as it is, because the command runs without a shell", "write the value out, or start the command with sh and -c")
+		v.warn(path.Index(i), "is passed as it is, because the command runs without a shell", remedy.Do("write the value out, or start the command with sh and -c"))
 	}
 }
 
 func (v *validator) checkRolloutWait(path *field.Path, text string, least time.Duration) {
 	if d, err := time.ParseDuration(text); text != "" && (err != nil || d < least || d > maxRolloutWait) {
-		v.add(path, fmt.Sprintf("must be a duration from %s to 168h, got %q", least, text), "")
+		v.add(path, fmt.Sprintf("must be a duration from %s to 168h, got %q", least, text), nil)
 	}
 }

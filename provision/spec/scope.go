@@ -25,6 +25,6 @@ func isBlank(v reflect.Value) bool {
 
 func (v *validator) checkScopes() {
 	for _, s := range v.read.emptyScopes {
-		v.add(s.path, "must not be empty", remedy.Textf("fill it in, or omit the field to %s", s.omitted))
+		v.add(s.path, "must not be empty", remedy.Do("fill it in, or omit the field to %s", s.omitted))
 	}
 }

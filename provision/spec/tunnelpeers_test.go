@@ -44,7 +44,7 @@ func TestTunnelPeersWarnIfTheyAdmitLessThanTheySeemTo(t *testing.T) {
 		}
 		got := ""
 		for _, warning := range c.Warnings {
-			got += string(warning.Suggestion)
+			got += warning.Suggestion.String()
 		}
 		if got != want {
 			t.Errorf("%s: the warnings suggest %q, want %q", peers, got, want)

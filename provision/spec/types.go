@@ -22,8 +22,8 @@ type Cluster struct {
 	// Desired state of the cluster.
 	Spec Spec `json:"spec"`
 
-	// File is the path of the file that was read, Path the same as a command has it, and Hash the SHA-256 of its text; all
-	// are set by Load.
+	// File is the path of the file that was read, Path the one that messages and commands name, and Hash the SHA-256 of
+	// its text. Load sets all three.
 	File string `json:"-"`
 	Path string `json:"-"`
 	Hash string `json:"-"`

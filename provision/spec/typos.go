@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 
+	"clusterctl/provision/remedy"
+
 	"golang.org/x/text/unicode/runenames"
 )
 
@@ -48,21 +50,21 @@ var (
 func typo(line string, indent int) (Problem, bool) {
 	switch text := line[indent:]; {
 	case strings.HasPrefix(text, "```") || strings.HasPrefix(text, "~~~"):
-		return Problem{Column: indent + 1, Message: "a Markdown code fence is not YAML", Suggestion: "delete this line"}, true
+		return Problem{Column: indent + 1, Message: "a Markdown code fence is not YAML", Suggestion: remedy.Do("delete this line")}, true
 	case strings.HasPrefix(text, "\t"):
-		return Problem{Column: indent + 1, Message: "the line is indented with a tab", Suggestion: "indent with spaces"}, true
+		return Problem{Column: indent + 1, Message: "the line is indented with a tab", Suggestion: remedy.Do("indent with spaces")}, true
 	case controlCharacter.MatchString(text):
 		return Problem{Column: indent + 1, Message: "invalid YAML: control characters are not allowed"}, true
 	case bareToken.MatchString(quotedOrComment.ReplaceAllString(text, "")):
-		return Problem{Column: indent + 1, Message: "a YAML value cannot start with a percent sign", Suggestion: "put the token in quotes"}, true
+		return Problem{Column: indent + 1, Message: "a YAML value cannot start with a percent sign", Suggestion: remedy.Do("put the token in quotes")}, true
 	}
 	for i, r := range []rune(structure.FindString(line)) {
 		if r <= unicode.MaxASCII {
 			continue
 		}
-		p := Problem{Column: i + 1, Message: fmt.Sprintf("unexpected %s (%U) in column %d", strings.ToLower(runenames.Name(r)), r, i+1), Suggestion: "replace it with an ordinary space"}
+		p := Problem{Column: i + 1, Message: fmt.Sprintf("unexpected %s (%U) in column %d", strings.ToLower(runenames.Name(r)), r, i+1), Suggestion: remedy.Do("replace it with an ordinary space")}
 		if unicode.Is(unicode.Cf, r) {
-			p.Suggestion = "delete this invisible character"
+			p.Suggestion = remedy.Do("delete this invisible character")
 		}
 		return p, true
 	}

@@ -70,7 +70,7 @@ func (v *validator) validate() []Problem {
 
 // add reports a problem about the field at path. It says nothing about a field whose value, or
 // that of an object around it, could not be read: the reader has said so.
-func (v *validator) add(path *field.Path, message string, suggestion remedy.Text) {
+func (v *validator) add(path *field.Path, message string, suggestion remedy.Steps) {
 	if v.read.unread[""] {
 		return
 	}
@@ -146,12 +146,12 @@ func (v *validator) checkLabel(path *field.Path, name string) {
 		return
 	}
 	if len(name) > content.DNS1123LabelMaxLength {
-		v.add(path, fmt.Sprintf("must have at most %d characters, has %d", content.DNS1123LabelMaxLength, len(name)), "")
+		v.add(path, fmt.Sprintf("must have at most %d characters, has %d", content.DNS1123LabelMaxLength, len(name)), nil)
 		return
 	}
-	var suggestion remedy.Text
+	var suggestion remedy.Steps
 	if fixed := strings.Trim(strings.NewReplacer("_", "-", ".", "-", " ", "-").Replace(name), "-"); len(content.IsDNS1123Label(fixed)) == 0 {
-		suggestion = remedy.Textf("write %s", fixed)
+		suggestion = remedy.Do("write %s", fixed)
 	}
 	v.add(path, fmt.Sprintf("must be a DNS label (letters, digits and hyphens), got %q", name), suggestion)
 }
@@ -166,7 +166,7 @@ func (v *validator) checkMadeNames() {
 		name := v.c.HostName(pool, max(replicas, 99))
 		if len(name) > content.DNS1123LabelMaxLength {
 			v.add(path, fmt.Sprintf("would make host names too long: %s has %d characters (maximum %d)",
-				name, len(name), content.DNS1123LabelMaxLength), "shorten the name of the cluster or pool")
+				name, len(name), content.DNS1123LabelMaxLength), remedy.Do("shorten the name of the cluster or pool"))
 		}
 	}
 	longest(field.NewPath("metadata", "name"), ControlPlanePool, v.c.Spec.ControlPlane.Replicas)
@@ -177,10 +177,10 @@ func (v *validator) checkMadeNames() {
 		path := at("workers").Index(i)
 		longest(path.Child("name"), pool.Name, pool.Replicas)
 		if pool.Name == ControlPlanePool {
-			v.add(path.Child("name"), fmt.Sprintf("the name %q is reserved for control-plane hosts", pool.Name), "choose another name")
+			v.add(path.Child("name"), fmt.Sprintf("the name %q is reserved for control-plane hosts", pool.Name), remedy.Do("choose another name"))
 		}
 		if pool.Name == EtcdPool && v.c.Spec.Etcd.Replicas > 0 {
-			v.add(path.Child("name"), fmt.Sprintf("the name %q is reserved for etcd hosts", pool.Name), "choose another name")
+			v.add(path.Child("name"), fmt.Sprintf("the name %q is reserved for etcd hosts", pool.Name), remedy.Do("choose another name"))
 		}
 	}
 }
@@ -194,9 +194,9 @@ func (v *validator) checkProvider() {
 	switch {
 	case len(set) > 1 && len(v.read.origin) > 0:
 		v.add(path, fmt.Sprintf("has %s and %s, but only one provider is allowed", v.where(path.Child(set[0])), v.where(path.Child(set[1]))),
-			"to remove an inherited provider, list it in the top-level field remove")
+			remedy.Do("to remove an inherited provider, list it in the top-level field remove"))
 	case len(set) > 1:
-		v.add(path, fmt.Sprintf("has %s, but only one provider is allowed", strings.Join(set, " and ")), "remove all but one")
+		v.add(path, fmt.Sprintf("has %s, but only one provider is allowed", strings.Join(set, " and ")), remedy.Do("remove all but one"))
 	case len(set) == 0:
 		message, suggestion := v.emptyProvider()
 		v.add(path, message, suggestion)
@@ -232,37 +232,37 @@ func providerNames() []string {
 }
 
 // emptyProvider explains a provider that is named but null.
-func (v *validator) emptyProvider() (string, remedy.Text) {
+func (v *validator) emptyProvider() (string, remedy.Steps) {
 	for _, name := range []string{"local", "ssh"} {
 		if v.isSet(at("provider", name)) {
-			return fmt.Sprintf("%q has no value", name), remedy.Textf("write %s: {} to use that provider with its defaults", name)
+			return fmt.Sprintf("%q has no value", name), remedy.Do("write %s: {} to use that provider with its defaults", name)
 		}
 	}
-	return "requires exactly one of " + oneOf(providerNames()), "for example, write local: {}"
+	return "requires exactly one of " + oneOf(providerNames()), remedy.Do("for example, write local: {}")
 }
 
 // checkCounted is for providers that make the hosts.
 func (v *validator) checkCounted() {
-	const message, suggestion = "is supported only with the ssh provider", "set replicas instead"
+	message, suggestion := "is supported only with the ssh provider", remedy.Do("set replicas instead")
 	cp := at("controlPlane")
 	if v.isSet(cp.Child("hosts")) {
 		v.add(cp.Child("hosts"), message, suggestion)
 	} else if !v.isSet(cp.Child("replicas")) {
-		v.add(cp.Child("replicas"), "is required with this provider", "set it to 1, 3 or 5")
+		v.add(cp.Child("replicas"), "is required with this provider", remedy.Do("set it to 1, 3 or 5"))
 	}
 	for i := range v.c.Spec.Workers {
 		pool := at("workers").Index(i)
 		if v.isSet(pool.Child("hosts")) {
 			v.add(pool.Child("hosts"), message, suggestion)
 		} else if !v.isSet(pool.Child("replicas")) && v.c.Spec.Workers[i].Autoscaling == nil {
-			v.add(pool.Child("replicas"), "is required with this provider", "")
+			v.add(pool.Child("replicas"), "is required with this provider", nil)
 		}
 	}
 }
 
 // checkListed is for the provider ssh, whose hosts exist already.
 func (v *validator) checkListed() {
-	const message, suggestion = "is not supported with the ssh provider", "list the machines under \"hosts\" instead"
+	message, suggestion := "is not supported with the ssh provider", remedy.Do("list the machines under \"hosts\" instead")
 	cp := at("controlPlane")
 	if v.isSet(cp.Child("replicas")) {
 		v.add(cp.Child("replicas"), message, suggestion)
@@ -274,7 +274,7 @@ func (v *validator) checkListed() {
 		if v.isSet(pool.Child("replicas")) {
 			v.add(pool.Child("replicas"), message, suggestion)
 		} else if !v.isSet(pool.Child("hosts")) {
-			v.add(pool.Child("hosts"), "is required with the ssh provider", "")
+			v.add(pool.Child("hosts"), "is required with the ssh provider", nil)
 		}
 	}
 }
@@ -295,16 +295,16 @@ func (v *validator) checkBucket(path *field.Path, b *Bucket) {
 		return
 	}
 	if !bucketName.MatchString(b.Bucket) {
-		v.add(path.Child("bucket"), "is not a valid bucket name: must be 3 to 63 lower-case letters, digits, dots and hyphens", "")
+		v.add(path.Child("bucket"), "is not a valid bucket name: must be 3 to 63 lower-case letters, digits, dots and hyphens", nil)
 	}
 	if u, err := url.Parse(b.Endpoint); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || strings.Trim(u.Path, "/") != "" || u.User != nil {
-		v.add(path.Child("endpoint"), "is not a valid server URL", "write https://HOST or https://HOST:PORT")
+		v.add(path.Child("endpoint"), "is not a valid server URL", remedy.Do("write https://HOST or https://HOST:PORT"))
 	}
 	if b.CAPath != "" && strings.HasPrefix(b.Endpoint, "http:") {
-		v.add(path.Child("caPath"), "requires an https endpoint", "")
+		v.add(path.Child("caPath"), "requires an https endpoint", nil)
 	}
 	if strings.HasPrefix(b.Prefix, "/") || strings.Contains(b.Prefix, "..") || strings.Contains(b.Prefix, "//") {
-		v.add(path.Child("prefix"), "must not start with \"/\" or contain \"..\" or \"//\"", "")
+		v.add(path.Child("prefix"), "must not start with \"/\" or contain \"..\" or \"//\"", nil)
 	}
 }
 
@@ -316,9 +316,9 @@ func (v *validator) checkAuthorities() {
 		switch {
 		case a == nil:
 		case a.KeyPath == "" && len(a.SignCommand) == 0:
-			v.add(path, "has no private key", "set keyPath or signCommand")
+			v.add(path, "has no private key", remedy.Do("set keyPath or signCommand"))
 		case a.KeyPath != "" && len(a.SignCommand) > 0:
-			v.add(path, "has both keyPath and signCommand", "remove one of them")
+			v.add(path, "has both keyPath and signCommand", remedy.Do("remove one of them"))
 		}
 	}
 }
@@ -330,24 +330,24 @@ func (v *validator) checkPeers() {
 		path := at("peers").Index(i)
 		switch {
 		case len(content.IsDNS1123Label(name)) != 0:
-			v.add(path, fmt.Sprintf("%q is not a valid cluster name", name), "use the metadata.name from the other cluster's spec")
+			v.add(path, fmt.Sprintf("%q is not a valid cluster name", name), remedy.Do("use the metadata.name from the other cluster's spec"))
 		case name == v.c.Metadata.Name:
-			v.add(path, "is this cluster itself", "list only other clusters")
+			v.add(path, "is this cluster itself", remedy.Do("list only other clusters"))
 		case seen[name]:
-			v.add(path, "is listed twice", "remove one")
+			v.add(path, "is listed twice", remedy.Do("remove one"))
 		}
 		seen[name] = true
 	}
 }
 
 // warn reports a valid value that may not mean what its author meant.
-func (v *validator) warn(path *field.Path, message string, suggestion remedy.Text) {
+func (v *validator) warn(path *field.Path, message string, suggestion remedy.Steps) {
 	at := v.position(path.String())
 	v.c.Warnings = append(v.c.Warnings, Problem{File: at.file, Line: at.line, Column: at.column, Field: path.String(), Message: message, Suggestion: suggestion})
 }
 
 // blockUp reports a value that does not work as written. See Problem.BlocksUp.
-func (v *validator) blockUp(path *field.Path, message string, suggestion remedy.Text) {
+func (v *validator) blockUp(path *field.Path, message string, suggestion remedy.Steps) {
 	v.warn(path, message, suggestion)
 	v.c.Warnings[len(v.c.Warnings)-1].BlocksUp = true
 }

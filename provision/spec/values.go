@@ -34,10 +34,10 @@ func (r *reader) asHelmReads(path *field.Path, n *yaml.Node) *yaml.Node {
 	switch value, isBool := helmBool(n); {
 	case isBool:
 		out.Tag, out.Value = "!!bool", strconv.FormatBool(value)
-		r.warnAsHelm(path, n, fmt.Sprintf("the unquoted %s means %t", n.Value, value), remedy.Textf("write %t, or quote the word to pass it as text", value))
+		r.warnAsHelm(path, n, fmt.Sprintf("the unquoted %s means %t", n.Value, value), remedy.Do("write %t, or quote the word to pass it as text", value))
 	case n.Style == 0 && n.Tag == "!!timestamp":
 		out.Tag = "!!str"
-		r.warnAsHelm(path, n, "the unquoted date is passed as it is written", "quote the date to confirm this")
+		r.warnAsHelm(path, n, "the unquoted date is passed as it is written", remedy.Do("quote the date to confirm this"))
 	}
 	return out
 }
@@ -63,12 +63,12 @@ func (r *reader) convertKey(path *field.Path, n *yaml.Node) *yaml.Node {
 		out.Tag, out.Value = "!!str", key
 	}
 	if out.Value != n.Value {
-		r.warnAsHelm(path, n, fmt.Sprintf("the unquoted key means %q", out.Value), "quote the key to keep its spelling")
+		r.warnAsHelm(path, n, fmt.Sprintf("the unquoted key means %q", out.Value), remedy.Do("quote the key to keep its spelling"))
 	}
 	return out
 }
 
-func (r *reader) warnAsHelm(path *field.Path, n *yaml.Node, message string, suggestion remedy.Text) {
+func (r *reader) warnAsHelm(path *field.Path, n *yaml.Node, message string, suggestion remedy.Steps) {
 	r.warnings = append(r.warnings, r.problemAt(path, n, message+", as in a Helm values file", suggestion))
 }
 
@@ -78,7 +78,7 @@ var leadingZero = regexp.MustCompile(`^[-+]?0[0-9_]+$`)
 func (r *reader) refuseOctal(path *field.Path, n *yaml.Node) {
 	n = followAlias(n)
 	if n.Style == 0 && n.Tag == "!!int" && leadingZero.MatchString(n.Value) {
-		r.ambiguous = append(r.ambiguous, r.problemAt(path, n, "YAML reads "+n.Value+" as an octal number", "write the number without leading zeros"))
+		r.ambiguous = append(r.ambiguous, r.problemAt(path, n, "YAML reads "+n.Value+" as an octal number", remedy.Do("write the number without leading zeros")))
 	}
 	for i, below := range n.Content {
 		if n.Kind == yaml.SequenceNode {
@@ -89,6 +89,6 @@ func (r *reader) refuseOctal(path *field.Path, n *yaml.Node) {
 	}
 }
 
-func (r *reader) problemAt(path *field.Path, n *yaml.Node, message string, suggestion remedy.Text) Problem {
+func (r *reader) problemAt(path *field.Path, n *yaml.Node, message string, suggestion remedy.Steps) Problem {
 	return Problem{File: r.origin[n].file(), Line: n.Line, Column: n.Column, Field: pathText(path), Message: message, Suggestion: suggestion}
 }

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"strings"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -25,16 +27,16 @@ func (v *validator) checkVirtualIP() {
 	case text == "":
 		return
 	case provider.AWS != nil || provider.GCP != nil:
-		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", "remove this field to use the provider's load balancer")
+		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", remedy.Do("remove this field to use the provider's load balancer"))
 		return
 	case !ip.Is4() || !ip.IsGlobalUnicast():
-		v.add(path, fmt.Sprintf("must be a unicast IPv4 address without port or prefix length, got %q", text), "")
+		v.add(path, fmt.Sprintf("must be a unicast IPv4 address without port or prefix length, got %q", text), nil)
 		return
 	case v.c.IsIPv6() && v.c.Spec.Network.IsDualStack():
-		v.add(path, "requires IPv4 as the primary family, but spec.network.serviceCIDR lists IPv6 first", "")
+		v.add(path, "requires IPv4 as the primary family, but spec.network.serviceCIDR lists IPv6 first", nil)
 		return
 	case v.c.IsIPv6():
-		v.add(path, "is not supported in an IPv6 cluster", "")
+		v.add(path, "is not supported in an IPv6 cluster", nil)
 		return
 	}
 	for _, r := range v.ranges() {
@@ -44,12 +46,12 @@ func (v *validator) checkVirtualIP() {
 			if r.Contains(ip) {
 				problem = "is the network or broadcast address of"
 			}
-			v.add(path, fmt.Sprintf("%s %s %s", ip, problem, v.nameRange(r)), "")
+			v.add(path, fmt.Sprintf("%s %s %s", ip, problem, v.nameRange(r)), nil)
 		}
 	}
 	for _, r := range v.occupied() {
 		if r.Contains(ip) {
-			v.add(path, fmt.Sprintf("%s is already in use by %s", ip, v.user(r.path)), "")
+			v.add(path, fmt.Sprintf("%s is already in use by %s", ip, v.user(r.path)), nil)
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"reflect"
 
+	"clusterctl/provision/remedy"
+
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -153,16 +155,16 @@ func (v *validator) checkVSphere() {
 	}
 	v.checkHostField(path.Child("server"), server)
 	if s.CAPath != "" && s.AllowUnverifiedTLS {
-		v.add(path.Child("caPath"), "cannot be used together with allowUnverifiedTLS", "")
+		v.add(path.Child("caPath"), "cannot be used together with allowUnverifiedTLS", nil)
 	}
 	if s.Cluster == "" && s.ResourcePool == "" {
-		v.add(path, "requires the field \"cluster\" or \"resourcePool\"", "specify where the VMs run")
+		v.add(path, "requires the field \"cluster\" or \"resourcePool\"", remedy.Do("specify where the VMs run"))
 	}
 	if s.Cluster == "" && s.ResourcePool != "" && !s.AllowSharedHosts && max(v.c.Spec.ControlPlane.Replicas, v.c.Spec.Etcd.Replicas) > 1 {
-		v.add(path.Child("cluster"), "is required to keep control-plane and etcd VMs on separate ESXi hosts", "set this field, or set allowSharedHosts: true")
+		v.add(path.Child("cluster"), "is required to keep control-plane and etcd VMs on separate ESXi hosts", remedy.Do("set this field, or set allowSharedHosts: true"))
 	}
 	if (s.Datastore == "") == (s.DatastoreCluster == "") {
-		v.add(path, "requires exactly one of datastore and datastoreCluster", "specify where the disks are stored")
+		v.add(path, "requires exactly one of datastore and datastoreCluster", remedy.Do("specify where the disks are stored"))
 	}
 	v.checkVSphereAddresses(path.Child("addresses"), s.Addresses)
 	v.checkFirstBoot(path, s.CloudSettings)
@@ -172,7 +174,7 @@ func (v *validator) checkVSphere() {
 	v.checkBackend(path.Child("backend"), s.Backend)
 	v.checkCloudController(path.Child("cloudController"), s.CloudController)
 	if len(s.Tags) > 0 {
-		v.add(path.Child("tags"), "vSphere does not support free-form tags", "remove this field")
+		v.add(path.Child("tags"), "vSphere does not support free-form tags", remedy.Do("remove this field"))
 	}
 	for _, name := range []string{"controlPlane", "etcd", "workers"} {
 		v.checkVSphereDisk(path.Child(name, "rootDisk"))
@@ -200,17 +202,17 @@ func (v *validator) checkVSphereAddresses(path *field.Path, a VSphereAddresses) 
 		return
 	}
 	if hosts, err := netip.ParsePrefix(a.HostCIDR); err == nil && (!subnet.Contains(hosts.Addr()) || hosts.Bits() < subnet.Bits()) {
-		v.add(path.Child("hostCIDR"), fmt.Sprintf("%s is not within the subnet %s", hosts, subnet), "")
+		v.add(path.Child("hostCIDR"), fmt.Sprintf("%s is not within the subnet %s", hosts, subnet), nil)
 	}
 	gateway, err := netip.ParseAddr(a.Gateway)
 	if err != nil || !subnet.Contains(gateway) {
-		v.add(path.Child("gateway"), fmt.Sprintf("must be an address in the subnet %s, got %q", subnet, a.Gateway), "")
+		v.add(path.Child("gateway"), fmt.Sprintf("must be an address in the subnet %s, got %q", subnet, a.Gateway), nil)
 	} else if hosts, err := netip.ParsePrefix(a.HostCIDR); err == nil && hosts.Contains(gateway) {
-		v.add(path.Child("gateway"), fmt.Sprintf("%s is inside hostCIDR %s", gateway, hosts), "set hostCIDR to a range that does not contain the gateway")
+		v.add(path.Child("gateway"), fmt.Sprintf("%s is inside hostCIDR %s", gateway, hosts), remedy.Do("set hostCIDR to a range that does not contain the gateway"))
 	}
 	for i, text := range a.Nameservers {
 		if _, err := netip.ParseAddr(text); err != nil {
-			v.add(path.Child("nameservers").Index(i), fmt.Sprintf("must be an IP address, got %q", text), "")
+			v.add(path.Child("nameservers").Index(i), fmt.Sprintf("must be an IP address, got %q", text), nil)
 		}
 	}
 }

@@ -138,7 +138,7 @@ func (v *validator) checkWorkloadIdentity(path *field.Path, w WorkloadIdentity, 
 			account := role.Child("serviceAccounts").Index(j)
 			accounts.add(r.Namespace+"/"+name, account, "the service account %s")
 			if len(content.IsDNS1123Subdomain(name)) > 0 {
-				v.add(account, fmt.Sprintf("must be the name of one service account, got %q", name), "")
+				v.add(account, fmt.Sprintf("must be the name of one service account, got %q", name), nil)
 			}
 		}
 	}
@@ -174,13 +174,13 @@ func (v *validator) checkGCPWorkloadIdentity(path *field.Path, w *GCPWorkloadIde
 		role := path.Child("roles").Index(i)
 		roles = append(roles, r.PodRole)
 		if (r.Impersonate == "") == (len(r.ProjectRoles) == 0) {
-			v.add(role, "requires exactly one of projectRoles and impersonate", "")
+			v.add(role, "requires exactly one of projectRoles and impersonate", nil)
 		}
 		v.checkGCPEmail(role.Child("impersonate"), r.Impersonate)
 		v.checkGCPRoles(role.Child("projectRoles"), r.ProjectRoles)
 		for j, subject := range r.Subjects() {
 			if len(subject) > 127 {
-				v.add(role.Child("serviceAccounts").Index(j), fmt.Sprintf("is too long: the subject %s has %d characters (maximum 127)", subject, len(subject)), "")
+				v.add(role.Child("serviceAccounts").Index(j), fmt.Sprintf("is too long: the subject %s has %d characters (maximum 127)", subject, len(subject)), nil)
 			}
 		}
 	}

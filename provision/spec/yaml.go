@@ -57,13 +57,13 @@ func newReader() *reader {
 }
 
 // report adds a problem about the field at path.
-func (r *reader) report(path *field.Path, at position, message string, suggestion remedy.Text) {
+func (r *reader) report(path *field.Path, at position, message string, suggestion remedy.Steps) {
 	r.problems = append(r.problems, Problem{File: at.file, Line: at.line, Column: at.column,
 		Field: pathText(path), Message: message, Suggestion: suggestion})
 }
 
 // reject is report for a field that now has no usable value.
-func (r *reader) reject(path *field.Path, at position, message string, suggestion remedy.Text) {
+func (r *reader) reject(path *field.Path, at position, message string, suggestion remedy.Steps) {
 	r.report(path, at, message, suggestion)
 	r.unread[pathText(path)] = true
 }
@@ -90,11 +90,11 @@ func (r *reader) value(path *field.Path, n *yaml.Node, v reflect.Value, f fieldI
 		return
 	}
 	if n.Tag == hiddenTag {
-		r.reject(path, r.position(n), "the value is hidden", "print the spec again with --show-secrets")
+		r.reject(path, r.position(n), "the value is hidden", remedy.Do("print the spec again with --show-secrets"))
 		return
 	}
 	if n.Style&yaml.TaggedStyle != 0 {
-		r.reject(path, r.position(n), "explicit YAML tags are not supported", "write the plain value, or quote a value that starts with !") // The tag may be a password.
+		r.reject(path, r.position(n), "explicit YAML tags are not supported", remedy.Do("write the plain value, or quote a value that starts with !")) // The tag may be a password.
 		return
 	}
 	if v.Kind() == reflect.Pointer {
@@ -123,7 +123,7 @@ func followAlias(n *yaml.Node) *yaml.Node { return cmp.Or(n.Alias, n) }
 // object reads a mapping with known field names into a struct.
 func (r *reader) object(path *field.Path, n *yaml.Node, v reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		r.reject(path, r.position(n), "expected a mapping of fields, found "+kindOf(n), "")
+		r.reject(path, r.position(n), "expected a mapping of fields, found "+kindOf(n), nil)
 		return
 	}
 	known, ok := r.fields[v.Type()]
@@ -191,13 +191,13 @@ func (r *reader) missing(path *field.Path, parent *yaml.Node, f fieldInfo) {
 	if !ok {
 		at = r.position(parent)
 	}
-	var suggestion remedy.Text
+	var suggestion remedy.Steps
 	if len(f.enum) == 1 {
-		suggestion = remedy.Textf("write %s: %s", f.name, f.enum[0])
+		suggestion = remedy.Do("write %s: %s", f.name, f.enum[0])
 	} else if len(f.enum) > 1 {
-		suggestion = remedy.Textf("use one of %s", strings.Join(f.enum, ", "))
+		suggestion = remedy.Do("use one of %s", strings.Join(f.enum, ", "))
 	} else if f.typ == reflect.TypeFor[Metadata]() {
-		suggestion = "set metadata.name; if this file is a base, use a spec that extends it"
+		suggestion = remedy.Do("set metadata.name").Then("if this file is a base, use a spec that extends it")
 	}
 	r.reject(path, at, "is required", suggestion)
 }
@@ -205,10 +205,10 @@ func (r *reader) missing(path *field.Path, parent *yaml.Node, f fieldInfo) {
 // list reads a sequence into a slice.
 func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value, f fieldInfo) {
 	if n.Kind != yaml.SequenceNode {
-		var suggestion remedy.Text
+		var suggestion remedy.Steps
 		found := kindOf(n)
 		if quotable(n) && !f.sensitive && elem(v.Type()) == nil {
-			found, suggestion = describe(n), remedy.Textf("write [%s]", n.Value)
+			found, suggestion = describe(n), remedy.Do("write [%s]", n.Value)
 		}
 		r.reject(path, r.position(n), "expected a list, found "+found, suggestion)
 		return
@@ -218,7 +218,7 @@ func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 		p := path.Index(i)
 		r.at[pathText(p)] = r.position(item)
 		if isNull(followAlias(item)) {
-			r.reject(p, r.position(item), "the list entry is empty", "fill it in or remove it")
+			r.reject(p, r.position(item), "the list entry is empty", remedy.Do("fill it in or remove it"))
 			continue
 		}
 		r.value(p, item, v.Index(i), fieldInfo{})
@@ -228,7 +228,7 @@ func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 // texts reads a mapping with free keys and text values.
 func (r *reader) texts(path *field.Path, n *yaml.Node, v reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		r.reject(path, r.position(n), "expected a mapping of strings, found "+kindOf(n), "")
+		r.reject(path, r.position(n), "expected a mapping of strings, found "+kindOf(n), nil)
 		return
 	}
 	v.Set(reflect.MakeMap(v.Type()))
@@ -236,7 +236,7 @@ func (r *reader) texts(path *field.Path, n *yaml.Node, v reflect.Value) {
 		p := path.Key(e.name)
 		r.at[pathText(p)] = r.position(e.key)
 		if isNull(followAlias(e.value)) {
-			r.reject(p, r.position(e.key), "has no value", `write "" for an empty string`)
+			r.reject(p, r.position(e.key), "has no value", remedy.Do("write \"\" for an empty string"))
 			continue
 		}
 		text := reflect.New(v.Type().Elem()).Elem()
@@ -256,9 +256,9 @@ func (r *reader) free(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 		r.refuseOctal(path, n)
 	case err == nil:
 	case n.Kind != yaml.MappingNode:
-		r.reject(path, r.position(n), "expected a mapping, found "+kindOf(n), "")
+		r.reject(path, r.position(n), "expected a mapping, found "+kindOf(n), nil)
 	default:
-		r.reject(path, r.position(n), strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "yaml: ")), " "), "")
+		r.reject(path, r.position(n), strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "yaml: ")), " "), nil)
 	}
 }
 
@@ -279,9 +279,9 @@ func (r *reader) scalar(path *field.Path, n *yaml.Node, v reflect.Value, f field
 
 func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldInfo) {
 	if n.Kind != yaml.ScalarNode {
-		var suggestion remedy.Text
+		var suggestion remedy.Steps
 		if n.Kind == yaml.SequenceNode && strings.HasSuffix(pathText(path), "CIDR") && strings.HasPrefix(pathText(path), "spec.network.") {
-			suggestion = "write the ranges as one value, separated by a comma"
+			suggestion = remedy.Do("write the ranges as one value, separated by a comma")
 		}
 		r.reject(path, r.position(n), "expected text, found "+describe(n), suggestion)
 		return
@@ -291,7 +291,7 @@ func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 			r.reject(path, r.position(n), "must not contain carriage returns or other control characters", useLiteralBlock)
 			return
 		}
-		r.reject(path, r.position(n), "must not contain line breaks or other control characters", "write it on one line")
+		r.reject(path, r.position(n), "must not contain line breaks or other control characters", remedy.Do("write it on one line"))
 		return
 	}
 	if len(f.enum) > 0 && n.Value != "" && !slices.Contains(f.enum, n.Value) {
@@ -300,7 +300,7 @@ func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 	}
 	if f.date {
 		if _, err := time.Parse(time.DateOnly, n.Value); err != nil {
-			r.reject(path, r.position(n), "expected a date such as 2030-01-31, found "+describe(n), "")
+			r.reject(path, r.position(n), "expected a date such as 2030-01-31, found "+describe(n), nil)
 			return
 		}
 	}
@@ -331,17 +331,17 @@ func (r *reader) number(path *field.Path, n *yaml.Node, v reflect.Value, f field
 	plain := n.Kind == yaml.ScalarNode && n.Style == 0
 	switch {
 	case !plain || err != nil || strconv.Itoa(i) != n.Value:
-		var suggestion remedy.Text
+		var suggestion remedy.Steps
 		if n.Kind == yaml.ScalarNode && !plain && err == nil {
-			suggestion = remedy.Textf("write %d without quotes", i)
+			suggestion = remedy.Do("write %d without quotes", i)
 		}
 		r.reject(path, r.position(n), "expected a whole number, found "+describe(n), suggestion)
 	case len(f.enum) > 0 && !slices.Contains(f.enum, n.Value):
-		r.reject(path, r.position(n), fmt.Sprintf("must be %s, got %d", oneOf(f.enum), i), "")
+		r.reject(path, r.position(n), fmt.Sprintf("must be %s, got %d", oneOf(f.enum), i), nil)
 	case i < f.min:
-		r.reject(path, r.position(n), fmt.Sprintf("must be at least %d, got %d", f.min, i), "")
+		r.reject(path, r.position(n), fmt.Sprintf("must be at least %d, got %d", f.min, i), nil)
 	case f.max > 0 && i > f.max:
-		r.reject(path, r.position(n), fmt.Sprintf("must be at most %d, got %d", f.max, i), "")
+		r.reject(path, r.position(n), fmt.Sprintf("must be at most %d, got %d", f.max, i), nil)
 	default:
 		v.SetInt(int64(i))
 	}
@@ -355,12 +355,12 @@ func (r *reader) boolean(path *field.Path, n *yaml.Node, v reflect.Value) {
 			return
 		}
 	}
-	var suggestion remedy.Text
+	var suggestion remedy.Steps
 	switch strings.ToLower(n.Value) {
 	case "true", "yes", "on", "y":
-		suggestion = "write true"
+		suggestion = remedy.Do("write true")
 	case "false", "no", "off", "n":
-		suggestion = "write false"
+		suggestion = remedy.Do("write false")
 	}
 	r.reject(path, r.position(n), "expected true or false, found "+describe(n), suggestion)
 }

@@ -24,7 +24,7 @@ func (c *sshConfig) reach(s inventory.SSH, user string, jumps int) (inventory.SS
 	}
 	if c != nil && c.err != nil {
 		if !isComplete(s) {
-			return s, remedy.With(c.err, "fix the SSH configuration, or set user, port and keyPath in the spec")
+			return s, remedy.With(c.err, remedy.Do("fix the SSH configuration, or set user, port and keyPath in the spec"))
 		}
 		c = nil // the file is not needed
 	}
@@ -177,7 +177,7 @@ func (c *sshConfig) withKeys(hop, to inventory.SSH) inventory.SSH {
 func parseJump(text string) (inventory.SSH, error) {
 	var out inventory.SSH
 	if strings.Contains(text, "%") {
-		return out, remedy.With(fmt.Errorf("clusterctl does not support %q tokens in a jump host", "%"), "replace each token with the actual user, host or port")
+		return out, remedy.With(fmt.Errorf("clusterctl does not support %q tokens in a jump host", "%"), remedy.Do("replace each token with the actual user, host or port"))
 	}
 	whole := text
 	text = strings.TrimSuffix(strings.TrimPrefix(text, "ssh://"), "/")

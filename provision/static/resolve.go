@@ -29,7 +29,7 @@ func resolveAll(ctx context.Context, r resolver, hosts []inventory.Host, s *spec
 		}
 		a, err := resolve(ctx, r, h.SSH.Address, s.IsIPv6())
 		if err != nil {
-			return remedy.With(fmt.Errorf("cannot determine the private IP address of %s: %w", h.Name, err), "set the host's privateAddress in the spec")
+			return remedy.With(fmt.Errorf("cannot determine the private IP address of %s: %w", h.Name, err), remedy.Do("set the host's privateAddress in the spec"))
 		}
 		hosts[i].Address = a
 		if !s.Spec.Network.IsDualStack() || h.Role == inventory.Etcd {
@@ -37,7 +37,7 @@ func resolveAll(ctx context.Context, r resolver, hosts []inventory.Host, s *spec
 		}
 		if hosts[i].Secondary, err = resolve(ctx, r, h.SSH.Address, !s.IsIPv6()); err != nil {
 			return remedy.With(fmt.Errorf("spec.network.podCIDR is dual-stack, but host %s resolves only to an %s address: %w", h.Name, spec.Family(a), err),
-				"set the host's privateAddress to both addresses, separated by a comma, with %s first", spec.Family(a))
+				remedy.Do("set the host's privateAddress to both addresses, separated by a comma, with %s first", spec.Family(a)))
 		}
 		return nil
 	})

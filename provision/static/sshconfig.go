@@ -157,7 +157,7 @@ func (c *sshConfig) expand(keyword, value string, tokens map[byte]string) (strin
 		}
 		if !ok {
 			return "", remedy.With(fmt.Errorf("%s: %s %s contains an unsupported %% token", c.path, keyword, value),
-				"replace the token with a literal value, or set the equivalent field in the spec")
+				remedy.Do("replace the token with a literal value, or set the equivalent field in the spec"))
 		}
 		out.WriteString(text)
 	}

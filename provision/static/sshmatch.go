@@ -198,5 +198,5 @@ var inSpec = map[string]string{"HostName": "address", "Port": "port", "User": "u
 // open is the error of a value that may count or not.
 func (s *settings) open(keyword string, v value) error {
 	return remedy.With(fmt.Errorf("%s: this condition is not supported, so clusterctl cannot determine the %s setting for %s", v.unsure, keyword, s.named),
-		"set the host's %s field in the spec, or move %s from the Match section to a Host section", cmp.Or(inSpec[keyword], "keyPath"), keyword)
+		remedy.Do("set the host's %s field in the spec, or move %s from the Match section to a Host section", cmp.Or(inSpec[keyword], "keyPath"), keyword))
 }

@@ -105,7 +105,7 @@ func checkDistinct(hosts []inventory.Host) error {
 		for _, a := range h.Addresses() {
 			if other, ok := seen[a]; ok {
 				return remedy.With(fmt.Errorf("hosts %s and %s have the same private IP address %s", other, h.Name, a),
-					"set a different privateAddress for one host, or remove that host")
+					remedy.Do("set a different privateAddress for one host, or remove that host"))
 			}
 			seen[a] = h.Name
 		}

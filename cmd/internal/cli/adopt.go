@@ -39,10 +39,11 @@ func newAdoptCommand(o *clusterOptions) *cobra.Command {
 					return s.rollBackAdoption(cmd.Context())
 				case finalize:
 					return s.adopt(cmd.Context(), adoption.Finalize, fmt.Sprintf("The adoption of cluster %s is final.\n%s", s.Spec.Metadata.Name,
-						remedy.Text("Remove the kubeadm and kubelet packages from the hosts, as docs/guides/kubeadm.md describes.")))
+						remedy.Do("Remove the kubeadm and kubelet packages from the hosts, as docs/guides/kubeadm.md describes.")))
 				}
-				return s.adopt(cmd.Context(), adoption.Adopt, fmt.Sprintf("Cluster %s now runs on clusterctl's components, and the adoption is open.\n%s", s.Spec.Metadata.Name,
-					remedy.Textf("When you have checked your workloads: clusterctl adopt %[1]s --finalize\nTo return to kubeadm instead: clusterctl adopt %[1]s --rollback", s.Spec.Path)))
+				return s.adopt(cmd.Context(), adoption.Adopt, fmt.Sprintf("Cluster %s now runs on clusterctl's components, and the adoption is open.\n%s\n%s", s.Spec.Metadata.Name,
+					remedy.Do("When you have checked your workloads").Run("clusterctl", "adopt", s.Spec.Path, "--finalize"),
+					remedy.Do("To return to kubeadm instead").Run("clusterctl", "adopt", s.Spec.Path, "--rollback")))
 			})
 		},
 	}

@@ -193,7 +193,7 @@ func (o *bundleOptions) verify(ctx context.Context) error {
 		return err
 	}
 	if len(findings) > 0 {
-		return remedy.With(fmt.Errorf("bundle verification failed (problems found: %d)", len(findings)), "build the bundle again: %s", b.BuildCommand())
+		return remedy.With(fmt.Errorf("bundle verification failed (problems found: %d)", len(findings)), remedy.Do("build the bundle again").Run(b.BuildCommand()...))
 	}
 	return nil
 }
@@ -298,7 +298,7 @@ func bundleDir(flag string) (string, error) {
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return "", remedy.With(fmt.Errorf("cannot determine the cache directory: %w", err), "set CLUSTERCTL_CACHE to a directory")
+		return "", remedy.With(fmt.Errorf("cannot determine the cache directory: %w", err), remedy.Do("set CLUSTERCTL_CACHE to a directory"))
 	}
 	return filepath.Join(cache, "clusterctl", "bundles"), nil
 }
@@ -331,7 +331,7 @@ func sourceRoot(flag, store string) (string, error) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
 			return "", &UsageError{remedy.With(errors.New("this clusterctl binary does not include the source files for building bundles"),
-				"change to a source checkout and try again; or reinstall from a checkout to include the files: make install")}
+				remedy.Do("change to a source checkout and try again").Then("or reinstall from a checkout to include the files").Run("make", "install"))}
 		}
 		dir = parent
 	}

@@ -32,7 +32,7 @@ func (o *bundleOptions) licenses() error {
 		return err
 	}
 	if len(all) == 0 {
-		return remedy.With(errors.New("the bundle was built without license notices"), "build the bundle again: %s", b.BuildCommand())
+		return remedy.With(errors.New("the bundle was built without license notices"), remedy.Do("build the bundle again").Run(b.BuildCommand()...))
 	}
 	if o.format == view.JSON {
 		return view.NewOutput(o.streams.Out, o.format).JSON(struct {

@@ -94,7 +94,7 @@ func (o *clusterOptions) offer(ctx context.Context, store string, pending []pend
 		return fmt.Errorf("cannot build %s:\n%w", strings.Join(titles, " and "), problems)
 	}
 	if !o.yes && !o.streams.IsTerminal() {
-		return remedy.With(missing, "or pass --yes to build automatically")
+		return remedy.With(missing, remedy.Do("or pass --yes to build automatically"))
 	}
 	work := fmt.Sprintf("%s (about %.0f min with an empty Go cache)", strings.Join(titles, " and "), math.Ceil(total.Minutes()))
 	if err := o.Confirm(ctx, "Build "+work+"?"); err != nil {
@@ -173,12 +173,13 @@ func (s *session) pendingBundle(ctx context.Context, store, arch string) (*pendi
 			options.With = append(options.With, part)
 		}
 	}
-	title, with := fmt.Sprintf("the Kubernetes %s bundle for %s", r.Kubernetes, arch), ""
+	title := fmt.Sprintf("the Kubernetes %s bundle for %s", r.Kubernetes, arch)
+	var with []string
 	if len(options.With) > 0 {
-		with = " --with " + strings.Join(options.With, ",")
+		with = []string{"--with", strings.Join(options.With, ",")}
 	}
 	if b != nil {
-		missing = remedy.With(fmt.Errorf("%s lacks %s", title, strings.Join(artifacts, ", ")), "build the bundle again: %s", string(b.BuildCommand())+with)
+		missing = remedy.With(fmt.Errorf("%s lacks %s", title, strings.Join(artifacts, ", ")), remedy.Do("build the bundle again").Run(b.BuildCommand()...).Args(with...))
 	}
 	if options.Extend {
 		title = strings.Join(options.With, ", ") + " support in " + title

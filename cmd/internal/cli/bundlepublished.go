@@ -59,7 +59,7 @@ func (s *session) orPublished(open openBundle, download bool) openBundle {
 }
 
 func withOtherSources(err error, kubernetes string) error {
-	return remedy.With(err, "choose another source with spec.bundle, or build the bundle: clusterctl bundle build --kubernetes %s", kubernetes)
+	return remedy.With(err, remedy.Do("choose another source with spec.bundle, or build the bundle").Run("clusterctl", "bundle", "build", "--kubernetes", kubernetes))
 }
 
 // installedBundle returns what a published bundle must match, which is nothing for a new cluster or version. It returns false

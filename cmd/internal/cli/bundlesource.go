@@ -129,7 +129,8 @@ func (o *clusterOptions) fetchBundle(c *spec.Cluster, kubernetes, arch string, g
 	// A tag moves when a bundle for another architecture joins it; a digest does not.
 	b, err := get(o.ctx, at, cmp.Or(from.Digest, at.Reference), transport.Wanted{Kubernetes: kubernetes, Arch: arch}, trust, dir)
 	if errors.Is(err, errdef.ErrNotFound) {
-		err = remedy.With(err, "build it: clusterctl bundle build --kubernetes %[1]s; then sign and publish it: clusterctl bundle push %[2]s --kubernetes %[1]s --key KEY", kubernetes, from.Registry)
+		err = remedy.With(err, remedy.Do("build it").Run("clusterctl", "bundle", "build", "--kubernetes", kubernetes).
+			Then("then sign and publish it").Run("clusterctl", "bundle", "push", from.Registry, "--kubernetes", kubernetes, "--key", "KEY"))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot fetch the Kubernetes %s bundle from %s: %w", kubernetes, from.Registry, err)

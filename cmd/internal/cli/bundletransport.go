@@ -147,7 +147,7 @@ func (o *bundleOptions) outgoing(keyPath string) (*bundle.Bundle, crypto.Signer,
 	}
 	for _, a := range b.Artifacts() {
 		if err := b.Check(a); err != nil {
-			return nil, nil, remedy.With(err, "build the bundle again: %s", b.BuildCommand())
+			return nil, nil, remedy.With(err, remedy.Do("build the bundle again").Run(b.BuildCommand()...))
 		}
 	}
 	if keyPath == "" {

@@ -48,7 +48,7 @@ func makeSpecOptional(cmd *cobra.Command, s Streams) {
 		if omitted(args) {
 			path, err := defaultSpec(cmd, s.notes(view.Format(flagValue(cmd, "output"))))
 			if err != nil {
-				return &UsageError{remedy.With(err, "set CLUSTERCTL_SPEC, or name the spec file: %s %s", cmd.CommandPath(), strings.Join(names, " "))}
+				return &UsageError{remedy.With(err, remedy.Do("set CLUSTERCTL_SPEC, or name the spec file").Run(strings.Fields(cmd.CommandPath())...).Args(names...))}
 			}
 			args = withFirst(path, args)
 		}
@@ -93,7 +93,7 @@ func defaultSpec(cmd *cobra.Command, note func(string)) (string, error) {
 	case err != nil:
 		return "", err
 	case len(found.Specs) == 0:
-		return "", remedy.With(errors.New("missing SPEC: the working directory has no spec"), "to start a new cluster, create one: clusterctl spec init dev.yaml")
+		return "", remedy.With(errors.New("missing SPEC: the working directory has no spec"), remedy.Do("to start a new cluster, create one").Run("clusterctl", "spec", "init", "dev.yaml"))
 	case len(found.Specs) > 1:
 		return "", fmt.Errorf("missing SPEC: the working directory has several specs (%s)", strings.Join(found.Specs, ", "))
 	}

@@ -62,7 +62,7 @@ func (s *session) benchmark(ctx context.Context) error {
 	}
 	out := view.Benchmark{At: time.Now(), Cluster: s.Spec.Metadata.Name, Name: cis.Benchmark}
 	for _, i := range items {
-		out.Items = append(out.Items, view.BenchmarkItem{Number: i.Number, Text: i.Text, Result: string(i.Result), Evidence: i.Evidence, Remedy: string(i.Remedy)})
+		out.Items = append(out.Items, view.BenchmarkItem{Number: i.Number, Text: i.Text, Result: string(i.Result), Evidence: i.Evidence, Remedy: i.Remedy.String()})
 	}
 	if err := s.results().Benchmark(out); err != nil {
 		return err

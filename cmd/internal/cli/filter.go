@@ -21,7 +21,7 @@ func (o *clusterOptions) filteredFindings(findings []finding.Finding) []view.Fin
 // filteredPlan returns a plan as it is printed. A secret of one field is also hidden where another field repeats it.
 func (o *clusterOptions) filteredPlan(p workflow.Plan) view.Plan {
 	shown, filter := shownPlan(p), o.filter.Message
-	shown.Notes, shown.Errors = nil, nil
+	shown.Notes, shown.Errors = p.Notes.Map(filter), nil
 	if shown.Impact != nil {
 		for i, w := range shown.Impact.Withdrawals {
 			shown.Impact.Withdrawals[i].What = filter(w.What)
@@ -29,9 +29,6 @@ func (o *clusterOptions) filteredPlan(p workflow.Plan) view.Plan {
 		for i, e := range shown.Impact.OtherEffects {
 			shown.Impact.OtherEffects[i].What = filter(e.What)
 		}
-	}
-	for _, note := range p.Notes {
-		shown.Notes = append(shown.Notes, filter(note))
 	}
 	for _, warning := range p.Warnings {
 		shown.Warnings = append(shown.Warnings, filter(warning))

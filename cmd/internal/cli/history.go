@@ -71,7 +71,7 @@ func (s *session) showRun(id string) error {
 		if len(runs) > 1 {
 			matches = fmt.Sprintf("%d runs match", len(runs))
 		}
-		return remedy.Refuse("%s %q; %s", matches, id, remedy.Textf("list the runs: clusterctl history %s --limit 0", s.Spec.Path))
+		return remedy.With(remedy.Refuse("%s %q", matches, id), remedy.Do("list the runs").Run("clusterctl", "history", s.Spec.Path, "--limit", "0"))
 	}
 	out := view.RunDetails{Cluster: s.Spec.Metadata.Name, Run: s.shownRun(runs[0])}
 	for _, e := range runs[0].Steps {

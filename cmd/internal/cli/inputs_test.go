@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/report/redact"
+	"clusterctl/provision/remedy"
 )
 
 // printed returns the exit code and both streams of a command line, on one line.
@@ -53,7 +54,7 @@ func TestResultsAreFilteredInEveryFormat(t *testing.T) {
 	filter.Add(func() []string { return []string{`x9"MARK7q`} })
 	for _, format := range []view.Format{view.Text, view.JSON, view.Markdown} {
 		var out strings.Builder
-		noError(t, view.NewOutput(view.Filtered{Writer: &out, Filter: filter.Result}, format).Plan(view.Plan{Notes: []string{`http://bob:MARK@host rejected x9"MARK7q`}}, true))
+		noError(t, view.NewOutput(view.Filtered{Writer: &out, Filter: filter.Result}, format).Plan(view.Plan{Notes: remedy.Notes(`http://bob:MARK@host rejected x9"MARK7q`)}, true))
 		if text := out.String(); strings.Contains(text, "MARK") || !strings.Contains(text, "rejected REDACTED") || format == view.JSON && !json.Valid([]byte(text)) {
 			t.Errorf("%s: %s", format, text)
 		}

@@ -91,7 +91,7 @@ func (s *session) reach(ctx context.Context) (*run.Run, error) {
 // kubectlError is why kubectl ended, with its exit code where it has one.
 func kubectlError(err error, spec string) error {
 	if lost, ok := errors.AsType[*tunnelError](err); ok {
-		return remedy.With(fmt.Errorf("kubectl cannot reach the API server through the SSH tunnel: %w", lost), "check the cluster's health: clusterctl status %s", spec)
+		return remedy.With(fmt.Errorf("kubectl cannot reach the API server through the SSH tunnel: %w", lost), remedy.Do("check the cluster's health").Run("clusterctl", "status", spec))
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return &commandError{fmt.Errorf("kubectl: %w", exit), exit.ExitCode()}

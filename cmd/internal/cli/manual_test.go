@@ -91,7 +91,7 @@ func TestManualCommandsParse(t *testing.T) {
 			}
 			for _, m := range command.FindAllStringSubmatch(strings.ReplaceAll(block[2], "\\\n", ""), -1) {
 				checked++
-				if err := parses(strings.Fields(m[1])); err != nil {
+				if err := parseSuggestion(strings.Fields(m[1])); err != nil {
 					t.Errorf("%s: clusterctl %s: %v", path, m[1], err)
 				}
 			}

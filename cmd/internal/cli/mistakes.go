@@ -68,20 +68,21 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		long, _, _ := strings.Cut(unknown.GetSpecifiedShortnames(), "=")
 		return slices.Contains(names, long) || long == "" && slices.Contains(names, unknown.GetSpecifiedName())
 	}
-	path := cmd.CommandPath()
+	path := strings.Fields(cmd.CommandPath())
 	switch {
 	case strings.Contains(cmd.Use, "[-- "):
-		return remedy.With(err, "put -- before the other program's arguments: %s %s", path, strings.NewReplacer("[", "", "]", "").Replace(strings.Join(placeholders(cmd), " ")))
+		return remedy.With(err, remedy.Do("put -- before the other program's arguments").Run(path...).
+			Args(strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(strings.Join(placeholders(cmd), " ")))...))
 	case is("f", "c", "file", "filename", "config", "spec", "var-file") && strings.Contains(cmd.Use, "SPEC"):
-		return remedy.With(err, "pass the spec as an argument: %s SPEC", path)
+		return remedy.With(err, remedy.Do("pass the spec as an argument").Run(path...).Args("SPEC"))
 	case is("auto-approve", "force", "non-interactive") && cmd.Flag("yes") != nil:
-		return remedy.With(err, "to skip the confirmation, pass --yes")
+		return remedy.With(err, remedy.Do("to skip the confirmation, pass --yes"))
 	case is("json") && cmd.Flag("output") != nil:
-		return remedy.With(err, "for JSON output, pass -o json")
+		return remedy.With(err, remedy.Do("for JSON output, pass -o json"))
 	case is("dry-run", "plan", "preview", "check") && previews[cmd.Name()] != "":
-		return remedy.With(err, "to see the changes without applying them, run: %s %s", cmd.Root().Name(), previews[cmd.Name()])
+		return remedy.With(err, remedy.Do("to see the changes without applying them, run").Run(cmd.Root().Name()).Args(strings.Fields(previews[cmd.Name()])...))
 	case is("plan", "preview") && cmd.Flag("dry-run") != nil:
-		return remedy.With(err, "to see the changes without applying them, pass --dry-run")
+		return remedy.With(err, remedy.Do("to see the changes without applying them, pass --dry-run"))
 	}
 	return err
 }

@@ -93,7 +93,7 @@ func (o pipelineOptions) run(ctx context.Context, streams Streams, name string) 
 func (o pipelineOptions) needs(streams Streams) (pipeline.Needs, error) {
 	for _, required := range []string{".git", pipeline.SpecDir} {
 		if _, err := os.Stat(required); err != nil {
-			return pipeline.Needs{}, remedy.Refuse("the current directory has no %s; %s", required, remedy.Text("run this command in the root of a Git repository that has its specs in clusters/"))
+			return pipeline.Needs{}, remedy.With(remedy.Refuse("the current directory has no %s", required), remedy.Do("run this command in the root of a Git repository that has its specs in clusters/"))
 		}
 	}
 	paths, err := specPaths([]string{pipeline.SpecDir}, streams.notes(view.Text))
@@ -106,7 +106,7 @@ func (o pipelineOptions) needs(streams Streams) (pipeline.Needs, error) {
 			return pipeline.Needs{}, l.Err
 		}
 		if l.Cluster.Spec.Bundle == nil && release.Published().Repository == "" {
-			streams.notes(view.Text)(fmt.Sprintf("warning: %s: jobs have no bundle to install; %s", l.Path, remedy.Text("push a bundle to a registry, and set spec.bundle")))
+			streams.notes(view.Text)(fmt.Sprintf("warning: %s: jobs have no bundle to install; %s", l.Path, remedy.Do("push a bundle to a registry, and set spec.bundle")))
 		}
 		specs = append(specs, l.Cluster)
 	}
@@ -125,14 +125,14 @@ func checkRepository(ctx context.Context, forge pipeline.Forge, needs pipeline.N
 		}
 		tracked := git("ls-files", "--error-unmatch", "--", ":(literal)"+s.File)
 		if tracked {
-			needs.Warnings = append(needs.Warnings, s.File+" is in Git, so jobs use that copy; "+string(remedy.Text("if it is secret, remove it from Git and replace the secret")))
+			needs.Warnings = append(needs.Warnings, s.File+" is in Git, so jobs use that copy; "+remedy.Do("if it is secret, remove it from Git and replace the secret").String())
 		} else if !git("check-ignore", "--quiet", "--", s.File) {
-			needs.Warnings = append(needs.Warnings, "Git does not ignore "+s.File+"; "+string(remedy.Text("add it to .gitignore before you commit")))
+			needs.Warnings = append(needs.Warnings, "Git does not ignore "+s.File+"; "+remedy.Do("add it to .gitignore before you commit").String())
 		}
 		return tracked
 	})
 	if branch, _ := gitBeside(ctx, ".git", "branch", "--show-current"); forge.Name == "github" && branch != "main" && !git("rev-parse", "--verify", "main") {
-		needs.Warnings = append(needs.Warnings, "the repository has no branch main; "+string(remedy.Text("replace main with your default branch in the workflow")))
+		needs.Warnings = append(needs.Warnings, "the repository has no branch main; "+remedy.Do("replace main with your default branch in the workflow").String())
 	}
 	return needs
 }
@@ -143,7 +143,7 @@ func writePipeline(files []pipeline.File) (missing []pipeline.File, err error) {
 		if _, err := os.Lstat(f.Path); errors.Is(err, fs.ErrNotExist) {
 			missing = append(missing, f)
 		} else if old, _ := spec.ReadFile(f.Path, spec.MaxTextSize); string(old) != f.Content && f.Path != pipeline.AuditExceptions {
-			return nil, remedy.Refuse("%s already exists, so no file was written; %s", f.Path, remedy.Text("move that file away, run the command again, and compare the two"))
+			return nil, remedy.With(remedy.Refuse("%s already exists, so no file was written", f.Path), remedy.Do("move that file away, run the command again, and compare the two"))
 		}
 	}
 	for _, f := range missing {

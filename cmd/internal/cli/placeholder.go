@@ -7,22 +7,13 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// withSpecPath returns the text of err with path in place of the SPEC placeholder. It returns err unless path is a file.
+// withSpecPath returns err with path in place of the SPEC placeholder. It returns err unless path is a file.
 func withSpecPath(err error, path string) error {
 	if info, statErr := os.Stat(path); statErr != nil || info.IsDir() {
 		return err
 	}
-	return &filledError{err, path}
+	return remedy.Reword(err, remedy.Explain(err).ForSpec(path))
 }
-
-// filledError keeps the exit code of the error that it wraps.
-type filledError struct {
-	error
-	spec string
-}
-
-func (e *filledError) Error() string { return remedy.FillSpec(e.error.Error(), e.spec) }
-func (e *filledError) Unwrap() error { return e.error }
 
 // results returns the output for the command's results. Its suggested commands name the session's spec file.
 func (s *session) results() view.Output {

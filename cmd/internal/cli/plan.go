@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/workflows/up"
+	"clusterctl/provision/remedy"
 )
 
 func newPlanCommand(o *clusterOptions) *cobra.Command {
@@ -75,7 +77,7 @@ func (s *session) showPlanOf(v *run.Run, full, detailed bool, saved *savedPlans)
 	out := view.NewOutput(s.streams.Out, s.format)
 	planned := v.Plan()
 	if err := v.Unconfirmed(); err != nil {
-		planned.Notes = append([]string{`"up" will refuse this plan: ` + err.Error()}, planned.Notes...)
+		planned.Notes = slices.Concat(remedy.Explain(fmt.Errorf(`"up" will refuse this plan: %w`, err)), planned.Notes)
 	}
 	shown := s.filteredPlan(planned)
 	shown.Findings = s.filteredFindings(slices.Concat(v.Refusals, v.Findings))

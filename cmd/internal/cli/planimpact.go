@@ -90,6 +90,6 @@ func shownInterruption(i workflow.Interruption) view.Interruption { return view.
 
 func shownWithdrawals(all []withdrawal.Withdrawal) []view.Withdrawal {
 	return converted(all, func(w withdrawal.Withdrawal) view.Withdrawal {
-		return view.Withdrawal{What: w.What, Users: append([]string{}, w.Users...), Unseen: w.Unseen, Remedy: string(w.Remedy)}
+		return view.Withdrawal{What: w.What, Users: append([]string{}, w.Users...), Unseen: w.Unseen, Remedy: w.Remedy.String()}
 	})
 }

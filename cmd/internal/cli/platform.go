@@ -15,7 +15,7 @@ func requireLinux(feature, goos string) error {
 	if goos == "linux" {
 		return nil
 	}
-	return remedy.With(fmt.Errorf("%s is not available on %s", feature, goos), "run this command in a Linux virtual machine")
+	return remedy.With(fmt.Errorf("%s is not available on %s", feature, goos), remedy.Do("run this command in a Linux virtual machine"))
 }
 
 // nativeBundle opens the spec's bundle for this machine's platform, so that its binaries can run here.
@@ -36,7 +36,7 @@ func (s *session) kubectlPath() (string, error) {
 		if a, ok := b.Artifact("kubernetes"); ok {
 			return b.Path(a), nil
 		}
-		err = remedy.With(fmt.Errorf("the bundle for %s has no kubectl", b.Kubernetes), "build the bundle again: %s", b.BuildCommand())
+		err = remedy.With(fmt.Errorf("the bundle for %s has no kubectl", b.Kubernetes), remedy.Do("build the bundle again").Run(b.BuildCommand()...))
 	}
 	path, notFound := exec.LookPath("kubectl")
 	if notFound != nil {
@@ -47,7 +47,7 @@ func (s *session) kubectlPath() (string, error) {
 
 func noKubectl(bundleErr error, goos string) error {
 	if goos != "linux" {
-		return remedy.With(errors.New("kubectl is not on PATH, and the bundled kubectl runs only on Linux"), "install kubectl, or run this command in a Linux virtual machine")
+		return remedy.With(errors.New("kubectl is not on PATH, and the bundled kubectl runs only on Linux"), remedy.Do("install kubectl, or run this command in a Linux virtual machine"))
 	}
 	return fmt.Errorf("kubectl is not on PATH, and the bundled kubectl is unavailable: %w", bundleErr)
 }

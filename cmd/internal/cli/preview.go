@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/pipeline/run"
 	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/report/redact"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -104,7 +105,7 @@ func (s *session) compare(ctx context.Context, basePath string) (_ *run.Run, err
 	if err != nil {
 		return nil, err
 	}
-	v.Notes = append(v.Notes, slices.Compact(notes)...)
+	v.Notes = append(v.Notes, remedy.Notes(slices.Compact(notes)...)...)
 	return v, nil
 }
 

@@ -45,7 +45,7 @@ func (o *clusterOptions) sudoPassword(name string) (string, error) {
 	}
 	p, err := readSecret(o.ctx, asked.streams, fmt.Sprintf("%ssudo password on %s: ", o.whose, name))
 	if errors.Is(err, errNoTerminal) {
-		return "", remedy.With(errors.New("sudo requires a password, but no terminal is available for a prompt"), "set "+sudoPasswordVariable)
+		return "", remedy.With(errors.New("sudo requires a password, but no terminal is available for a prompt"), remedy.Do("set %s", sudoPasswordVariable))
 	}
 	if err == nil {
 		asked.passwords[o.whose+name] = p
@@ -56,7 +56,7 @@ func (o *clusterOptions) sudoPassword(name string) (string, error) {
 func (o *clusterOptions) passphrase(path string) ([]byte, error) {
 	p, err := o.secret(fmt.Sprintf("passphrase of %s: ", path))
 	if errors.Is(err, errNoTerminal) {
-		return nil, remedy.With(errors.New("the key is encrypted, but no terminal is available for a passphrase prompt"), "add the key to an SSH agent: ssh-add %s", path)
+		return nil, remedy.With(errors.New("the key is encrypted, but no terminal is available for a passphrase prompt"), remedy.Do("add the key to an SSH agent").Run("ssh-add", path))
 	}
 	return []byte(p), err
 }
@@ -98,7 +98,7 @@ func ask(ctx context.Context, s Streams, prompt string, assumeYes bool, good fun
 	}
 	if !s.IsTerminal() {
 		return workflow.WithCode("confirmation-required", &UsageError{remedy.With(errors.New("this change requires confirmation, but no terminal is available"),
-			"review the plan, then pass --yes to apply it")})
+			remedy.Do("review the plan, then pass --yes to apply it"))})
 	}
 	if _, err := io.WriteString(s.Err, prompt); err != nil {
 		return err

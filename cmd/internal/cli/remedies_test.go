@@ -1,41 +1,40 @@
 package cli
 
 import (
-	"regexp"
-	"strings"
+	"slices"
 	"testing"
 
-	"clusterctl/provision/remedy/remedytest"
+	"clusterctl/e2e/remedytest"
 )
 
-// TestAdvisedCommandsExist reads every text that tells people what to do, and has the commands of this program in it
-// parsed by the real ones. A command ends with its sentence: what follows it would be taken for arguments.
-func TestAdvisedCommandsExist(t *testing.T) {
-	said, _ := remedytest.Texts(t, "../../..")
-	command, value := regexp.MustCompile(`\bclusterctl( [^;,)"\\]+)`), regexp.MustCompile(`%(\[\d\])?[a-z]`)
-	found := 0
-	for text := range said {
-		for _, m := range command.FindAllStringSubmatch(text, -1) {
-			found++
-			args, _, _ := strings.Cut(m[1], " -- ")                    // to another program
-			args = strings.Replace(args, "--for %s/", "--for pod/", 1) // it begins with a kind
-			if err := parses(strings.Fields(value.ReplaceAllString(args, "x"))); err != nil {
-				t.Errorf("clusterctl%s: %v", m[1], err)
-			}
+// TestSuggestedCommandsParse gives each suggested command of this program to the real parser.
+func TestSuggestedCommandsParse(t *testing.T) {
+	parsed := 0
+	for _, c := range remedytest.Collect(t, "../../..").Commands {
+		if len(c.Words) < 2 || c.Words[0] != "clusterctl" || c.Words[1] == remedytest.Value || c.Words[1] == remedytest.Values {
+			continue
+		}
+		parsed++
+		if err := parseSuggestion(c.Words[1:]); err != nil {
+			t.Errorf("%s: %q: %v", c.Place, c.Words, err)
 		}
 	}
-	if found < 20 {
-		t.Errorf("%d commands were found", found)
+	if parsed < 200 {
+		t.Errorf("only %d commands were found", parsed)
 	}
 }
 
-// parses is nil when a command line would begin to work.
-func parses(line []string) error {
-	cmd, args, err := newRootCommand(Streams{}).Find(line)
+// parseSuggestion returns the error with which the command line would be rejected. It counts the arguments only if all are known.
+func parseSuggestion(words []string) error {
+	complete := !slices.Contains(words, remedytest.Values)
+	if i := slices.Index(words, "--for"); i >= 0 && words[i+1] == remedytest.Value { // Its value starts with a kind.
+		words[i+1] = "pod/default/web"
+	}
+	cmd, args, err := newRootCommand(Streams{}).Find(words)
 	if err == nil {
 		err = cmd.ParseFlags(args)
 	}
-	if err == nil {
+	if err == nil && complete {
 		err = cmd.ValidateArgs(cmd.Flags().Args())
 	}
 	return err

@@ -144,7 +144,7 @@ func (o *clusterOptions) result(ctx context.Context, err error, took time.Durati
 		err = errInterrupted
 	}
 	if err != nil {
-		r.Error = &view.Failure{Code: errorCode(err, r.ExitCode), Message: o.filter.Message(err.Error())}
+		r.Error = view.NewFailure(errorCode(err, r.ExitCode), o.filter.Error(err))
 	}
 	if resume != nil {
 		r.Resume = slices.Concat(resume, o.outcome.flags)

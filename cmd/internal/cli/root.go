@@ -173,7 +173,7 @@ func knownSubcommand(cmd *cobra.Command, args []string) error {
 func knownTopic(cmd *cobra.Command, args []string) error {
 	found, rest, err := cmd.Root().Find(args)
 	if err != nil || len(rest) > 0 {
-		return remedy.With(fmt.Errorf("unknown help topic %q", strings.Join(args, " ")), "list the available help topics: %s --help", found.CommandPath())
+		return remedy.With(fmt.Errorf("unknown help topic %q", strings.Join(args, " ")), remedy.Do("list the available help topics").Run(strings.Fields(found.CommandPath())...).Args("--help"))
 	}
 	return nil
 }
@@ -213,7 +213,7 @@ func report(s Streams, cmd *cobra.Command, err error, code int) {
 	if view.ReadEnough(err) {
 		return
 	}
-	hint := remedy.Text("")
+	var hint remedy.Steps
 	switch code {
 	case exitDone, exitChanges:
 		return
@@ -221,10 +221,10 @@ func report(s Streams, cmd *cobra.Command, err error, code int) {
 		if errors.Is(err, context.Canceled) {
 			err = errInterrupted
 		}
-		hint = "run the same command again to continue"
+		hint = remedy.Do("run the same command again to continue")
 	case exitUsage:
 		if _, ok := errors.AsType[*UsageError](err); ok {
-			hint = remedy.Textf("run \"%s --help\" for usage", cmd.CommandPath())
+			hint = remedy.Do("run \"%s --help\" for usage", cmd.CommandPath())
 		}
 	}
 	err = s.filter.Error(withSpecPath(withStateOwner(err), cmd.Flags().Arg(0)))

@@ -1,39 +1,40 @@
 package cli
 
 import (
-	"errors"
 	"slices"
-	"strings"
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
-// shortenedError has the exit code of the error that it wraps, and a shorter text.
-type shortenedError struct {
-	error
-	text string
-}
-
-func (e *shortenedError) Error() string { return e.text }
-func (e *shortenedError) Unwrap() error { return e.error }
-
-// saidOnce removes from err the details of findings that were just printed. JSON keeps the whole error, because
-// programs read each line separately.
+// saidOnce replaces the findings of err that were just printed with a reference to them. JSON keeps the whole error,
+// because programs read each line separately.
 func (o *clusterOptions) saidOnce(err error, printed []finding.Finding) error {
 	if err == nil || o.format == view.JSON {
 		return err
 	}
-	text := err.Error()
-	if failed, ok := errors.AsType[*finding.Error](err); ok && !slices.ContainsFunc(failed.Findings, func(f finding.Finding) bool { return !slices.Contains(printed, f) }) {
-		text = strings.Replace(text, failed.Error(), failed.Summary(), 1)
-	}
-	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		host, _, skipped := strings.Cut(line, " was skipped: ")
-		if skipped && slices.ContainsFunc(printed, func(f finding.Finding) bool { return f.Host == host && f.Check == finding.Reachable }) {
-			lines[i] = host + " was skipped (see above)"
+	var out remedy.Problems
+	var repeated []finding.Finding
+	context, position := "", 0
+	for _, p := range remedy.Explain(err) {
+		i := slices.IndexFunc(printed, func(f finding.Finding) bool { return f.Host == p.Host && f.Check == p.Code && f.Blocks() })
+		isUnreachable := func(f finding.Finding) bool { return f.Host == p.Host && f.Check == finding.Reachable }
+		switch {
+		case p.Code == finding.Skipped && slices.ContainsFunc(printed, isUnreachable):
+			out = append(out, remedy.Problem{Context: p.Context, Cause: p.Host + " was skipped (see above)"})
+		case i >= 0:
+			if len(repeated) == 0 {
+				context, position = p.Context, len(out)
+			}
+			repeated = append(repeated, printed[i])
+		default:
+			out = append(out, p)
 		}
 	}
-	return &shortenedError{err, strings.Join(lines, "\n")}
+	if summary := finding.Summarize(repeated); len(summary) > 0 {
+		summary[0].Context = context
+		out = slices.Insert(out, position, summary...)
+	}
+	return remedy.Reword(err, out)
 }

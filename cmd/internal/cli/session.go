@@ -238,7 +238,7 @@ func cacheDir() (string, error) {
 	}
 	dir, err := os.UserCacheDir()
 	if err != nil {
-		return "", remedy.With(fmt.Errorf("cannot determine the cache directory: %w", err), "set CLUSTERCTL_CACHE to a directory")
+		return "", remedy.With(fmt.Errorf("cannot determine the cache directory: %w", err), remedy.Do("set CLUSTERCTL_CACHE to a directory"))
 	}
 	return filepath.Join(dir, "clusterctl"), nil
 }
@@ -294,7 +294,7 @@ func (o *clusterOptions) Progress() (event.Sink, func()) {
 func shownFindings(findings []finding.Finding) []view.Finding {
 	out := make([]view.Finding, len(findings))
 	for i, f := range findings {
-		out[i] = view.Finding{Host: f.Host, Check: f.Check, Code: f.StableCode(), Severity: string(f.Severity), Message: f.Message, Remedy: f.Remedy}
+		out[i] = view.Finding{Host: f.Host, Check: f.Check, Code: f.StableCode(), Severity: string(f.Severity), Message: f.Message, Remedy: f.Remedy, Steps: view.RemedySteps(f.Remedy)}
 	}
 	return out
 }

@@ -19,6 +19,7 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -145,7 +146,8 @@ func (o *clusterOptions) one(ctx context.Context, l spec.Loaded, table view.Clus
 	}
 	result.ExitCode = exitCode(ctx, err)
 	if err != nil && result.ExitCode != exitChanges {
-		result.Error = o.filter.Message(withSpecPath(err, l.Path).Error())
+		result.Problems = remedy.Explain(o.filter.Error(withSpecPath(err, l.Path)))
+		result.Error = result.Problems.Error()
 	}
 	return result, err
 }

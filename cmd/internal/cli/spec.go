@@ -52,7 +52,7 @@ func newSpecInitCommand(streams Streams) *cobra.Command {
 			}
 			if name := o.nameOfFile(); name != o.provider && slices.Contains(spec.ExampleKinds(), name) && !cmd.Flags().Changed("provider") {
 				streams.notes(view.Text)(fmt.Sprintf("warning: %s is a file name, and the spec uses the %s provider; %s", o.file, o.provider,
-					remedy.Textf("to choose the provider, add --provider %s", name)))
+					remedy.Do("to choose the provider, add --provider %s", name)))
 			}
 			return o.run(streams)
 		},
@@ -78,7 +78,7 @@ func (o specInitOptions) run(streams Streams) error {
 		return err
 	}
 	_, err = fmt.Fprintf(streams.Err, "Wrote the spec of cluster %s to %s.\nNext, %s\n", spec.NameIn(o.file), o.file,
-		remedy.Textf("review the file, then create the cluster: clusterctl up %s", remedy.Word(o.file)))
+		remedy.Do("review the file, then create the cluster").Run("clusterctl", "up", o.file))
 	return err
 }
 
@@ -174,7 +174,7 @@ func validateSpecs(streams Streams, format view.Format, args []string) error {
 		check, err := checkSpec(loaded)
 		for i := range check.Problems {
 			p := &check.Problems[i]
-			p.Message, p.Suggestion = streams.filter.Message(p.Message), remedy.Text(streams.filter.Message(string(p.Suggestion)))
+			p.Message, p.Suggestion = streams.filter.Message(p.Message), p.Suggestion.Map(streams.filter.Message)
 		}
 		answer.Files = append(answer.Files, check)
 		if err != nil {

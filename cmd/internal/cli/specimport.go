@@ -229,5 +229,5 @@ func (i *specImport) write(result kubeadm.Result) (paths []string, err error) {
 }
 
 func fileExists(path string) error {
-	return &UsageError{remedy.With(fmt.Errorf("%s already exists", path), "choose another file name, or remove the existing file")}
+	return &UsageError{remedy.With(fmt.Errorf("%s already exists", path), remedy.Do("choose another file name, or remove the existing file"))}
 }

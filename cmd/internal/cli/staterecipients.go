@@ -20,8 +20,8 @@ func sealedFor(c *spec.Cluster, s state.Sealed, recipients []string) (state.Seal
 		}
 		r, err := spec.ParseAgeRecipient(text)
 		if err != nil {
-			return s, remedy.Refuse("%s: spec.state.ageRecipients[%d] %v; %s", c.Origin("spec.state.ageRecipients"), i, err,
-				remedy.Text("replace it with a public key from age-keygen (docs/guides/state.md)"))
+			return s, remedy.With(remedy.Refuse("%s: spec.state.ageRecipients[%d] %v", c.Origin("spec.state.ageRecipients"), i, err),
+				remedy.Do("replace it with a public key from age-keygen (docs/guides/state.md)"))
 		}
 		s.Names, s.Recipients = append(s.Names, text), append(s.Recipients, r)
 	}

@@ -95,7 +95,7 @@ func (o *clusterOptions) identities() ([]age.Identity, error) {
 	}
 	if isAgeFile(text) {
 		return nil, remedy.With(fmt.Errorf("the key file %s is encrypted with a passphrase, which is supported only for SSH keys", from),
-			"set "+ageVariable+" to the decrypted key, which this command prints: age --decrypt FILE")
+			remedy.Do("set %s to the decrypted key, which this command prints", ageVariable).Run("age", "--decrypt", "FILE"))
 	}
 	var ids []age.Identity
 	var err error
@@ -130,14 +130,14 @@ func unlocked(text []byte, from string, ask func(prompt string) (string, error))
 	}
 	passphrase, err := ask(fmt.Sprintf("passphrase of %s: ", from))
 	if errors.Is(err, errNoTerminal) {
-		return nil, remedy.With(fmt.Errorf("the decryption key %s requires a passphrase, but no terminal is available for a prompt", from), "set "+ageVariable+" to a key without a passphrase")
+		return nil, remedy.With(fmt.Errorf("the decryption key %s requires a passphrase, but no terminal is available for a prompt", from), remedy.Do("set %s to a key without a passphrase", ageVariable))
 	}
 	if err != nil {
 		return nil, err
 	}
 	key, err := ssh.ParseRawPrivateKeyWithPassphrase(text, []byte(passphrase))
 	if err != nil {
-		return nil, remedy.With(fmt.Errorf("%s cannot be decrypted with this passphrase: %w", from, err), "run the command again with the correct passphrase")
+		return nil, remedy.With(fmt.Errorf("%s cannot be decrypted with this passphrase: %w", from, err), remedy.Do("run the command again with the correct passphrase"))
 	}
 	block, err := ssh.MarshalPrivateKey(key, "")
 	if err != nil {
@@ -158,7 +158,7 @@ func hideKey(err error) error {
 // withStateOwner adds a remedy if err is about a state directory of another user.
 func withStateOwner(err error) error {
 	if denied, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(denied, fs.ErrPermission) && strings.Contains("/"+denied.Path+"/", "/.clusterctl/") {
-		return remedy.With(err, "run the command as the user who owns the state directory, which is root for a local cluster")
+		return remedy.With(err, remedy.Do("run the command as the user who owns the state directory, which is root for a local cluster"))
 	}
 	return err
 }

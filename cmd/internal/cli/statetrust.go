@@ -42,7 +42,7 @@ func newStateTrustCommand(o *clusterOptions) *cobra.Command {
 
 func (s *session) trustState(ctx context.Context, fromURL, digest string) error {
 	if len(s.Spec.Spec.State.AgeRecipients) == 0 {
-		return remedy.Refuse("%s: a state without recipients cannot be signed; %s", s.Spec.Path, remedy.Text("set spec.state.ageRecipients (docs/guides/state.md)"))
+		return remedy.With(remedy.Refuse("%s: a state without recipients cannot be signed", s.Spec.Path), remedy.Do("set spec.state.ageRecipients (docs/guides/state.md)"))
 	}
 	dir, review, err := s.stateToReview(ctx, fromURL)
 	if err != nil {
@@ -96,10 +96,10 @@ func (s *session) confirmReview(ctx context.Context, review state.Review, digest
 	case digest == review.Digest:
 		return nil
 	case digest != "":
-		return remedy.Refuse("the state does not have the digest %s; %s", digest, remedy.Text("review it again without --digest"))
+		return remedy.With(remedy.Refuse("the state does not have the digest %s", digest), remedy.Do("review it again without --digest"))
 	case !s.streams.IsTerminal():
-		return remedy.Refuse("signing the state requires confirmation, but no terminal is available; %s",
-			remedy.Textf("if the CA and the hosts are yours, run the command again with --digest %s", review.Digest))
+		return remedy.With(remedy.Refuse("signing the state requires confirmation, but no terminal is available"),
+			remedy.Do("if the CA and the hosts are yours, run the command again with --digest %s", review.Digest))
 	}
 	return confirm(ctx, s.streams, "Are this CA and these hosts yours?", false)
 }

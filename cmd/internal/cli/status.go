@@ -84,7 +84,7 @@ var layerCodes = map[finding.Layer]string{
 
 func shownStatus(s status.Status) view.Status {
 	out := view.Status{
-		At: s.At, Cluster: s.Cluster, KubernetesVersion: s.Kubernetes, UnfinishedRun: s.UnfinishedRun.Text(), Former: s.Former, Rollout: s.Rollout,
+		At: s.At, Cluster: s.Cluster, KubernetesVersion: s.Kubernetes, UnfinishedRun: s.UnfinishedRun.Problem(), Former: s.Former, Rollout: s.Rollout,
 		Verified: s.Verified, UnattendedUntil: s.Unattended, Rotations: s.Rotations, Leaked: s.Leaked, Adoption: s.Adoption, Unfinished: s.Unfinished,
 	}
 	if !s.Proven.At.IsZero() {
@@ -92,10 +92,10 @@ func shownStatus(s status.Status) view.Status {
 	}
 	out.OffSiteBackup, out.NewestBackup = s.OffSite.UTC(), s.OffSite.UTC()
 	for _, f := range s.Warnings {
-		out.Warnings = append(out.Warnings, f.Text())
+		out.Warnings = append(out.Warnings, f.Problem())
 	}
 	for _, f := range s.Problems {
-		out.Problems = append(out.Problems, f.Text())
+		out.Problems = append(out.Problems, f.Problem())
 	}
 	found := slices.Concat(s.Problems, s.Warnings)
 	for i, f := range found {

@@ -12,6 +12,6 @@ func refuseTrustedCheckout() error {
 	if os.Getenv("CLUSTERCTL_TRUSTED_CHECKOUT") == "" {
 		return nil
 	}
-	return remedy.Refuse("CLUSTERCTL_TRUSTED_CHECKOUT is no longer supported, because a plan with credentials is not safe for unmerged files; %s",
-		remedy.Text("move ci/pipeline.sh and the CI configuration away, and generate a new pipeline (docs/guides/gitops.md); in your own pipeline, plan only merged commits"))
+	return remedy.With(remedy.Refuse("CLUSTERCTL_TRUSTED_CHECKOUT is no longer supported, because a plan with credentials is not safe for unmerged files"),
+		remedy.Do("move ci/pipeline.sh and the CI configuration away, and generate a new pipeline (docs/guides/gitops.md)").Then("in your own pipeline, plan only merged commits"))
 }

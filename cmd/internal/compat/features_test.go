@@ -104,7 +104,7 @@ func TestReleasedRebootProgressIsResumed(t *testing.T) {
 			}
 			must(t, r.Load(t.Context(), event.Discard))
 			plan, err := r.Plan(t.Context(), cluster.Snapshot{})
-			if err != nil || !strings.Contains(strings.Join(plan.Notes, "\n"), "resuming the rolling reboot") {
+			if err != nil || !strings.Contains(plan.Notes.Error(), "resuming the rolling reboot") {
 				t.Errorf("%s: notes %q, error %v", form, plan.Notes, err)
 			}
 		}

@@ -35,10 +35,11 @@ const defaultSSHKey = "~/.ssh/id_ed25519"
 // NeedsOf returns the needs of specs, or the reasons why a pipeline cannot manage them.
 func NeedsOf(specs []*spec.Cluster, stateInGit bool) (Needs, error) {
 	n := Needs{Secrets: []Secret{{Name: "CLUSTERCTL_AGE_IDENTITY", Content: "the private key of one of state.ageRecipients"}}}
-	var reasons []string
+	var reasons remedy.Problems
 	for _, c := range specs {
 		for _, problem := range problems(c, stateInGit) {
-			reasons = append(reasons, c.Path+": "+problem)
+			problem.Context = c.Path + ": "
+			reasons = append(reasons, problem)
 		}
 		n.addCredentials(c)
 		for _, input := range c.SecretInputs() {
@@ -53,24 +54,24 @@ func NeedsOf(specs []*spec.Cluster, stateInGit bool) (Needs, error) {
 }
 
 // problems returns what a job would lose or lack, because it keeps no file of its own.
-func problems(c *spec.Cluster, stateInGit bool) (out []string) {
-	add := func(applies bool, fact string, do remedy.Text) {
+func problems(c *spec.Cluster, stateInGit bool) (out remedy.Problems) {
+	add := func(applies bool, fact string, do remedy.Steps) {
 		if applies {
-			out = append(out, fact+"; "+string(do))
+			out = append(out, remedy.Problem{Cause: fact, Steps: do})
 		}
 	}
 	s, cloud := c.Spec, c.Spec.Provider.Cloud()
 	if s.Provider.Local != nil {
-		return []string{"a pipeline cannot manage a local cluster"}
+		return remedy.Problems{{Cause: "a pipeline cannot manage a local cluster"}}
 	}
-	add(s.State.S3 == nil && !stateInGit, "the state is not in a bucket", "set spec.state.s3, or add --state-in-git")
-	add(len(s.State.AgeRecipients) == 0, "the state is not encrypted", "create a key with age-keygen, and list its public key in spec.state.ageRecipients")
-	add(s.Etcd.BackupBucket == nil && s.Etcd.External == nil, "the jobs' etcd snapshots have no bucket", "set spec.etcd.backupBucket")
+	add(s.State.S3 == nil && !stateInGit, "the state is not in a bucket", remedy.Do("set spec.state.s3, or add --state-in-git"))
+	add(len(s.State.AgeRecipients) == 0, "the state is not encrypted", remedy.Do("create a key with age-keygen, and list its public key in spec.state.ageRecipients"))
+	add(s.Etcd.BackupBucket == nil && s.Etcd.External == nil, "the jobs' etcd snapshots have no bucket", remedy.Do("set spec.etcd.backupBucket"))
 	for _, in := range c.SecretInputs() {
-		add(slices.Contains(ownVariables(), in.Variable), fmt.Sprintf("%s names %s, which the pipeline uses itself", in.Field, in.Variable), "choose another variable")
+		add(slices.Contains(ownVariables(), in.Variable), fmt.Sprintf("%s names %s, which the pipeline uses itself", in.Field, in.Variable), remedy.Do("choose another variable"))
 	}
-	add(cloud != nil && (cloud.Backend == "" || strings.HasPrefix(cloud.Backend, "file:")), "a job would lose the Pulumi state", "set the provider's backend to a bucket or a Pulumi service")
-	add(cloud != nil && cloud.KeyPath == "", "a job would lose the generated SSH key", "set the provider's keyPath to ~/.ssh/id_ed25519")
+	add(cloud != nil && (cloud.Backend == "" || strings.HasPrefix(cloud.Backend, "file:")), "a job would lose the Pulumi state", remedy.Do("set the provider's backend to a bucket or a Pulumi service"))
+	add(cloud != nil && cloud.KeyPath == "", "a job would lose the generated SSH key", remedy.Do("set the provider's keyPath to ~/.ssh/id_ed25519"))
 	return out
 }
 
@@ -106,7 +107,7 @@ func (n *Needs) addCredentials(c *spec.Cluster) {
 	}
 	if ssh := s.Provider.SSH; ssh != nil && ssh.KnownHostsPath == "" && !ssh.InsecureHostKey {
 		if _, err := os.Stat(SpecDir + "/known_hosts"); err != nil {
-			n.warn("jobs cannot verify the hosts; %s", remedy.Text("save their SSH host keys as clusters/known_hosts"))
+			n.warn("jobs cannot verify the hosts; %s", remedy.Do("save their SSH host keys as clusters/known_hosts"))
 		}
 	}
 }

@@ -27,7 +27,7 @@ func (o Output) Imported(i Imported) error {
 			text += o.paragraph("", "The spec references these files, which may contain credentials: "+oneLine(strings.Join(i.Files, ", ")))
 		}
 		if i.Adoptable {
-			text += string(remedy.Textf("\nReview the spec, then see the plan:\n  clusterctl adopt %s\n", remedy.Word(i.Spec)))
+			text += "\n" + o.steps("", remedy.Do("Review the spec, then see the plan").Run("clusterctl", "adopt", i.Spec))
 		}
 		return text
 	})

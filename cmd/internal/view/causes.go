@@ -50,8 +50,8 @@ func (o Output) listCauses(c Checkup, short bool) string {
 		text += fmt.Sprintf("%s did not fit.\n", plural(hidden, "more finding"))
 	}
 	if short || slices.ContainsFunc(c.Causes, func(c advice.Cause) bool { return len(c.Effects) > 0 || len(c.Findings) > 1 }) {
-		const hint remedy.Text = "To list every finding: clusterctl doctor SPEC --all"
-		text += palette(o.Color).faint(remedy.FillSpec(string(hint), o.Spec)) + "\n"
+		var hint = remedy.Do("To list every finding").Run("clusterctl", "doctor", "SPEC", "--all")
+		text += palette(o.Color).faint(hint.ForSpec(o.Spec).String()) + "\n"
 	}
 	return text + steps
 }
@@ -73,7 +73,7 @@ func firstLines(entry string, room int) string {
 func (o Output) causeText(all []Finding, cause advice.Cause, withoutRemedy bool) string {
 	f := all[cause.Findings[0]]
 	if withoutRemedy {
-		f.Remedy = ""
+		f.Remedy = nil
 	}
 	var hosts []string
 	for _, i := range cause.Findings {

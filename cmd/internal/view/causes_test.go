@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/phases/diagnostics/advice"
+	"clusterctl/provision/remedy"
 )
 
 func TestDoctorReportKeepsRoomForTheFirstErrorOfEachCheck(t *testing.T) {
@@ -24,7 +25,7 @@ func TestDoctorReportKeepsRoomForTheFirstErrorOfEachCheck(t *testing.T) {
 }
 
 func TestDifferencesFillTheRestOfTheScreen(t *testing.T) {
-	c := Checkup{Causes: []advice.Cause{{Findings: []int{0}}, {Findings: []int{1}}}, NextSteps: []advice.Step{{Action: "read the log"}}, Findings: []Finding{
+	c := Checkup{Causes: []advice.Cause{{Findings: []int{0}}, {Findings: []int{1}}}, NextSteps: []advice.Step{{Action: remedy.Do("read the log")}}, Findings: []Finding{
 		{Host: "w-1", Check: "status", Severity: "error", Message: "node w-1 is NotReady" + strings.Repeat("; detail", 16)},
 		{Host: "w-1", Check: "changes", Severity: "warning", Message: "differences; the first" + strings.Repeat("; another", 25)},
 	}}

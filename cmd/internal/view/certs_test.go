@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/golden"
+	"clusterctl/provision/remedy"
 )
 
 func TestCertificates(t *testing.T) {
@@ -25,8 +26,8 @@ func TestCertificates(t *testing.T) {
 		},
 		Common: []CommonFile{{"/etc/kubernetes/pki/sa.pub", "c0ffee", []string{"cp-1"}}},
 		Findings: []Finding{
-			{Host: "cp-1", Check: "in-use", Severity: "error", Message: "etcd is served at 127.0.0.1:2379 with a certificate that differs from the file /etc/kubernetes/pki/etcd/server.pem", Remedy: "clusterctl up dev.yaml"},
-			{Check: "end", Severity: "warning", Message: "the certificate of .clusterctl/dev/admin.kubeconfig expires on 2026-03-21", Remedy: "clusterctl up dev.yaml"},
+			{Host: "cp-1", Check: "in-use", Severity: "error", Message: "etcd is served at 127.0.0.1:2379 with a certificate that differs from the file /etc/kubernetes/pki/etcd/server.pem", Remedy: remedy.Do("clusterctl up dev.yaml")},
+			{Check: "end", Severity: "warning", Message: "the certificate of .clusterctl/dev/admin.kubeconfig expires on 2026-03-21", Remedy: remedy.Do("clusterctl up dev.yaml")},
 		},
 	}
 	goldens(t, "certificates", func(o Output) error { return o.Certificates(c) }, "txt", "80.txt", "color.txt", "json")

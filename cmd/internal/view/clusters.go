@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/provision/prose"
+	"clusterctl/provision/remedy"
 )
 
 // ClusterResult is how a command went for one of several clusters.
@@ -20,6 +21,7 @@ type ClusterResult struct {
 	ExitCode   int             `json:"exitCode"`
 	NotStarted bool            `json:"notStarted,omitempty"` // --fail-fast stopped before this cluster
 	Error      string          `json:"error,omitempty"`
+	Problems   remedy.Problems `json:"-"`                // of Error
 	Result     json.RawMessage `json:"result,omitempty"` // what the command answers for this one alone
 	Text       string          `json:"-"`                // the same as it was written, when it is no JSON
 }
@@ -86,15 +88,12 @@ func (o Output) clustersText(t ClusterTable, results []ClusterResult) string {
 			row = append(row, "-")
 		}
 		rows = append(rows, append(row, outcomeCell(r)))
-		var problems []string
+		label := paint.red("!") + " " + paint.bold(oneLine(r.Cluster)) + ": "
+		errors.WriteString(o.problems(label, r.Problems...))
 		if t.Problems != nil && r.Result != nil {
-			problems = prose.Abridge(mostProblems, t.Problems(r.Result))
-		}
-		if r.Error != "" {
-			problems = append([]string{r.Error}, problems...)
-		}
-		for _, problem := range problems {
-			errors.WriteString(o.message(paint.red("!")+" "+paint.bold(oneLine(r.Cluster))+": ", problem))
+			for _, problem := range prose.Abridge(mostProblems, t.Problems(r.Result)) {
+				errors.WriteString(o.cause(label, problem))
+			}
 		}
 	}
 	text := o.table(append(append([]string{"CLUSTER", "SPEC"}, t.Header...), "OUTCOME"), rows)
@@ -167,7 +166,7 @@ func statusProblems(result json.RawMessage) (out []string) {
 		out = append(out, oneLine(op.Message))
 	}
 	for _, problem := range s.Problems {
-		out = append(out, oneLine(problem))
+		out = append(out, oneLine(problem.String()))
 	}
 	return out
 }

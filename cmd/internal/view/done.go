@@ -51,9 +51,9 @@ func (o Output) Done(d Done) error {
 		if d.LoadBalancer != "" {
 			text += fmt.Sprintf("The name in spec.controlPlane.endpoint must resolve to the API load balancer: %s\n", oneLine(d.LoadBalancer))
 		}
-		text += string(remedy.Textf("\nNext:\n  clusterctl kubectl %[1]s -- get nodes\n  clusterctl status %[1]s\n", remedy.Word(d.Spec)))
+		text += fmt.Sprintf("\nNext:\n  %s\n  %s\n", remedy.Clusterctl("kubectl", d.Spec, "--", "get", "nodes"), remedy.Clusterctl("status", d.Spec))
 		if !d.Inside {
-			text += string(remedy.Textf("  export KUBECONFIG=%s\n", remedy.Word(d.Kubeconfig)))
+			text += "  export KUBECONFIG=" + remedy.Word(d.Kubeconfig) + "\n"
 		}
 		return text
 	})
@@ -72,7 +72,7 @@ func (o Output) PhaseDone(d PhaseDone) error {
 		Schema string `json:"schema"`
 		PhaseDone
 	}{schema, d}, func() string {
-		return fmt.Sprintf("Phase %s of cluster %s is done; %s\n", d.Phase, d.Cluster, remedy.Textf("to run all phases: clusterctl up %s", remedy.Word(d.Spec)))
+		return fmt.Sprintf("Phase %s of cluster %s is done; %s\n", d.Phase, d.Cluster, remedy.Do("to run all phases").Run("clusterctl", "up", d.Spec))
 	})
 }
 

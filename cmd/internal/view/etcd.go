@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"clusterctl/provision/remedy"
 )
 
 // Backups is the backups of a cluster that this machine has.
@@ -60,7 +62,7 @@ type Proof struct {
 	Secrets  int    `json:"secrets"`
 	Seconds  int    `json:"seconds"` // that the restore and the reading took
 
-	Notes []string `json:"notes,omitempty"` // where its keys come from, and what could not be checked
+	Notes remedy.Problems `json:"notes,omitempty"` // where its keys come from, and what could not be checked
 }
 
 // Proof writes one sentence, or the fields of [Proof].
@@ -72,7 +74,7 @@ func (o Output) Proof(p Proof) error {
 	return o.write(answer, func() string {
 		text := fmt.Sprintf("The backup can be restored: revision %d, %d keys, %s, in %d s on %s.\n", p.Revision, p.Keys, plural(p.Secrets, "Secret"), p.Seconds, p.Host)
 		for _, note := range p.Notes {
-			text += o.message("note: ", note)
+			text += o.problems("note: ", note)
 		}
 		return text
 	})

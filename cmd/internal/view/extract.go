@@ -48,16 +48,15 @@ func (o Output) extractedText(e Extracted) string {
 		fmt.Fprintf(&b, "Note: %s\n", oneLine(note))
 	}
 	word := func(text string) string { return remedy.Word(oneLine(text)) }
-	fmt.Fprintf(&b, "Wrote %s. The cluster is unchanged. %s\n", oneLine(e.Path),
-		remedy.Textf("To create the objects:\n  clusterctl etcd import %s %s", word(e.Spec), word(e.Path)))
+	fmt.Fprintf(&b, "Wrote %s. The cluster is unchanged. To create the objects:\n  %s\n", oneLine(e.Path), remedy.Clusterctl("etcd import", e.Spec, e.Path))
 	for _, v := range e.Volumes {
-		claim, again := oneLine(v.Namespace+"/"+v.Claim), remedy.Textf("extract the volume and its claim first, with --object %s", word("ns/"+v.Namespace+",pv/"+v.Name+",pvc/"+v.Claim))
+		claim, again := oneLine(v.Namespace+"/"+v.Claim), remedy.Do("extract the volume and its claim first, with --object %s", word("ns/"+v.Namespace+",pv/"+v.Name+",pvc/"+v.Claim))
 		if !v.Retained {
 			fmt.Fprintf(&b, "\nClaim %s gets a new, empty volume, because %s was not retained.\nIf its data still exists, %s\n", claim, oneLine(v.Name), again)
 			continue
 		}
-		fmt.Fprintf(&b, "\nClaim %s stays Pending while its retained volume is Released. %s\nIf the PersistentVolume object was deleted too, %s\n", claim,
-			remedy.Textf("To bind them again:\n  clusterctl kubectl %s -- patch pv %s --type=json --patch %s", word(e.Spec), word(v.Name), word(v.Patch)), again)
+		fmt.Fprintf(&b, "\nClaim %s stays Pending while its retained volume is Released. To bind them again:\n  %s\nIf the PersistentVolume object was deleted too, %s\n", claim,
+			remedy.Clusterctl("kubectl", e.Spec, "--", "patch", "pv", v.Name, "--type=json", "--patch", v.Patch), again)
 	}
 	return b.String()
 }

@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -16,12 +17,13 @@ import (
 
 // Finding is one result of a check on a host.
 type Finding struct {
-	Host     string      `json:"host"` // empty for the cluster as a whole
-	Check    string      `json:"check"`
-	Code     string      `json:"code,omitempty"` // stable identifier of the source
-	Severity string      `json:"severity"`       // error or warning
-	Message  string      `json:"message"`
-	Remedy   remedy.Text `json:"remedy,omitempty"`
+	Host     string       `json:"host"` // empty for the cluster as a whole
+	Check    string       `json:"check"`
+	Code     string       `json:"code,omitempty"` // stable identifier of the source
+	Severity string       `json:"severity"`       // error or warning
+	Message  string       `json:"message"`
+	Remedy   remedy.Steps `json:"remedy,omitempty"`
+	Steps    []RemedyStep `json:"steps,omitempty"`
 }
 
 // Findings writes what checks found. As text, findings that are the same on several hosts are
@@ -37,7 +39,7 @@ func (o Output) Findings(findings []Finding) error {
 // shortRemedy is the length up to which a repeated remedy is easier to read than a reference to it.
 const shortRemedy = 40
 
-const sameFix remedy.Text = "same fix as above"
+var sameFix = remedy.Do("same fix as above")
 
 func (o Output) findingsText(findings []Finding) string {
 	if len(findings) == 0 {
@@ -45,10 +47,10 @@ func (o Output) findingsText(findings []Finding) string {
 	}
 	same := func(a, b Finding) bool {
 		a.Host, b.Host = "", ""
-		return a == b
+		return reflect.DeepEqual(a, b)
 	}
 	var b strings.Builder
-	var previous remedy.Text
+	var previous remedy.Steps
 	for _, group := range fold(findings, same) {
 		f := group[0]
 		var hosts []string
@@ -56,7 +58,7 @@ func (o Output) findingsText(findings []Finding) string {
 			hosts = append(hosts, g.Host)
 		}
 		fix := f.Remedy
-		if len(fix) > shortRemedy && f.Remedy == previous {
+		if len(fix.String()) > shortRemedy && f.Remedy.Equal(previous) {
 			fix = sameFix
 		}
 		previous = f.Remedy
@@ -65,20 +67,14 @@ func (o Output) findingsText(findings []Finding) string {
 	return b.String()
 }
 
-// findingText sets off only the commands of the remedy, because a message can quote text that a tenant wrote.
-func (o Output) findingText(f Finding, hosts []string, fix remedy.Text) string {
+func (o Output) findingText(f Finding, hosts []string, fix remedy.Steps) string {
 	paint := palette(o.Color)
 	severity := paint.yellow(oneLine(f.Severity))
 	if f.Severity == "error" {
 		severity = paint.red(f.Severity)
 	}
 	text := fmt.Sprintf("%s [%s] on %s\n", severity, paint.bold(oneLine(f.Check)), hostNames(hosts))
-	for _, line := range lines(remedy.FillSpec(f.Message, o.Spec)) {
-		for _, c := range remedy.Clauses(line) {
-			text += o.paragraph("  ", strings.TrimSpace(c.Text+" "+c.Command))
-		}
-	}
-	return text + o.steps("  -> ", fix)
+	return text + o.cause("  ", f.Message) + o.steps("  -> ", fix)
 }
 
 // paragraph is text behind first, wrapped to the width when that is known; the lines after the
@@ -93,9 +89,10 @@ func (o Output) paragraph(first, text string) string {
 }
 
 // Error tells on w why a command ended, and hint, which may be empty, what to do next.
-func Error(w io.Writer, err error, hint remedy.Text) {
+func Error(w io.Writer, err error, hint remedy.Steps) {
 	paint := palette(wantsColor(w))
-	text := Output{}.message(paint.red("error:")+" ", err.Error()+"\n"+string(hint))
+	label := paint.red("error:") + " "
+	text := Output{}.problems(label, remedy.Explain(err)...) + Output{}.steps(blank(label), hint)
 	_, _ = fmt.Fprint(w, text) // nowhere left to report that stderr is gone
 }
 
@@ -154,17 +151,17 @@ func (o Output) nextSteps(steps []advice.Step) string {
 	var b strings.Builder
 	b.WriteString("\n" + palette(o.Color).bold("Next steps") + "\n")
 	for i, s := range steps {
-		text := string(s.Action)
+		shown := slices.Clone(s.Action)
 		if len(s.Hosts) > 0 {
-			text = "[" + hostNames(s.Hosts) + "] " + text
+			shown = shown.After("[" + hostNames(s.Hosts) + "] ")
 		}
 		if s.DiscardsData {
-			text += " (this step discards data, so read its plan)"
+			shown[len(shown)-1].Action += " (this step discards data, so read its plan)"
 		}
-		if s.Command != "" {
-			text += ": " + string(s.Command)
+		if len(s.Args) > 0 {
+			shown = shown.Run(s.Args...)
 		}
-		b.WriteString(o.steps(fmt.Sprintf("%d. ", i+1), remedy.Text(text)))
+		b.WriteString(o.steps(fmt.Sprintf("%d. ", i+1), shown))
 	}
 	return b.String()
 }

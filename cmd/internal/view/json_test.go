@@ -14,6 +14,7 @@ import (
 
 	"clusterctl/e2e/golden"
 	"clusterctl/provision/event"
+	"clusterctl/provision/remedy"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -50,8 +51,8 @@ func TestDocumentedLinesAreWhatIsWritten(t *testing.T) {
 		e.Time = noon
 		lines.event(e)
 	}
-	FindingLines(&b, []Finding{{Host: "cp-1", Check: "swap", Severity: "error", Message: "swap is on: /swapfile", Remedy: "set host.swap to allow"}})
-	ErrorLine(&b, errors.New("interrupted"), "run the same command again to continue", "interrupted", 130)
+	FindingLines(&b, []Finding{{Host: "cp-1", Check: "swap", Severity: "error", Message: "swap is on: /swapfile", Remedy: remedy.Do("set host.swap to allow")}})
+	ErrorLine(&b, errors.New("interrupted"), remedy.Do("run the same command again to continue"), "interrupted", 130)
 	got := regexp.MustCompile(`"time":"[^"]*"`).ReplaceAllString(b.String(), `"time":"2026-03-01T09:00:00Z"`)
 	_, example, _ := strings.Cut(readDoc(t), "```json\n")
 	example, _, _ = strings.Cut(example, "```")
@@ -159,7 +160,7 @@ func TestErrorsStandAboveAPlan(t *testing.T) {
 
 func TestMarkdownIsNoMarkupOfOthers(t *testing.T) {
 	evil := "a|b<img src=x>```\n@all [x](y)"
-	p := Plan{Cluster: evil, Notes: []string{evil}, Phases: []PhasePlan{{Name: evil, Hosts: []HostPlan{{evil, []Step{{Verb: Create, Kind: "file", Title: evil}}}}}}}
+	p := Plan{Cluster: evil, Notes: remedy.Notes(evil), Phases: []PhasePlan{{Name: evil, Hosts: []HostPlan{{evil, []Step{{Verb: Create, Kind: "file", Title: evil}}}}}}}
 	got := Output{}.planMarkdown(p)
 	head, details, _ := strings.Cut(got, "<details>")
 	if left := regexp.MustCompile(`\\.`).ReplaceAllString(head, ""); strings.ContainsAny(left, "<`[(@") {

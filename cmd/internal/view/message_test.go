@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/provision/event"
+	"clusterctl/provision/remedy"
 )
 
 func TestErrorGivesEachClauseAndCommandALine(t *testing.T) {
@@ -42,7 +43,7 @@ error: cp-1: systemctl start etcd: exit code 1
 	} {
 		t.Run(name, func(t *testing.T) {
 			var b strings.Builder
-			Error(&b, errors.New(c.message), "")
+			Error(&b, errors.New(c.message), nil)
 			if got := "\n" + b.String(); got != c.want {
 				t.Errorf("got%swant%s", got, c.want)
 			}
@@ -52,7 +53,7 @@ error: cp-1: systemctl start etcd: exit code 1
 
 func TestACommandIsNeverWrapped(t *testing.T) {
 	const command = "clusterctl kubectl production.yaml -- rollout restart -n kube-system daemonset/traefik"
-	got := Output{Width: 40}.steps("  -> ", "restart the ingress controller to restore its rules: "+command)
+	got := Output{Width: 40}.steps("  -> ", remedy.Do("restart the ingress controller to restore its rules: %s", command))
 	want := "  -> restart the ingress controller to\n     restore its rules:\n       " + command + "\n"
 	if got != want {
 		t.Errorf("got\n%swant\n%s", got, want)

@@ -25,19 +25,19 @@ const (
 
 // Plan is what a run would change.
 type Plan struct {
-	Cluster  string      `json:"cluster"`
-	Impact   *Impact     `json:"impact,omitempty"`
-	Provider []Change    `json:"provider"`           // machines and what belongs to them
-	Phases   []PhasePlan `json:"phases"`             // in the order of the run; those without steps may be omitted
-	Notes    []string    `json:"notes"`              // what a reader must know, such as what cannot be planned yet
-	Errors   []string    `json:"errors"`             // why up would refuse it, or could not do all of it; text does not show them
-	Findings []Finding   `json:"findings,omitempty"` // text shows them separately
+	Cluster  string          `json:"cluster"`
+	Impact   *Impact         `json:"impact,omitempty"`
+	Provider []Change        `json:"provider"`           // machines and what belongs to them
+	Phases   []PhasePlan     `json:"phases"`             // in the order of the run; those without steps may be omitted
+	Notes    remedy.Problems `json:"notes"`              // what a reader must know, such as what cannot be planned yet
+	Errors   []string        `json:"errors"`             // why up would refuse it, or could not do all of it; text does not show them
+	Findings []Finding       `json:"findings,omitempty"` // text shows them separately
 	// Unfinished lists the operations that have begun and not ended.
 	Unfinished []pending.Operation `json:"unfinished,omitempty"`
 	// Warnings are those of the checks. Only Markdown has them, because the other formats write findings to stderr.
 	Warnings []string `json:"-"`
 	// FullCommand lists the steps that the text only counts. It is empty if no command previews this run.
-	FullCommand remedy.Text `json:"-"`
+	FullCommand remedy.Command `json:"-"`
 }
 
 // Change is one change of a provider.
@@ -202,13 +202,13 @@ func (o Output) planText(p Plan, much detail) string {
 		b.WriteString(unchecked)
 		added, hidden = true, true
 	}
-	if hidden && p.FullCommand != "" {
-		b.WriteString(paint.faint("  to list every step: "+oneLine(string(p.FullCommand))) + "\n\n")
+	if hidden && len(p.FullCommand) > 0 {
+		b.WriteString(paint.faint("  to list every step: "+oneLine(p.FullCommand.String())) + "\n\n")
 	} else if added {
 		b.WriteString("\n")
 	}
 	for _, note := range p.Notes {
-		b.WriteString(o.message(paint.yellow("note:")+" ", oneLine(note)))
+		b.WriteString(o.problems(paint.yellow("note:")+" ", note))
 	}
 	if s := p.Summary(); s.Total > 0 {
 		b.WriteString(paint.bold("Cluster "+oneLine(p.Cluster)+": ") + s.text() + ".\n")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/e2e/golden"
+	"clusterctl/provision/remedy"
 )
 
 func examplePlan() Plan {
@@ -34,7 +35,7 @@ func examplePlan() Plan {
 				{"worker-1", []Step{{Verb: Restart, Kind: "unit", Title: "kubelet.service", Why: "its inputs changed"}, {Verb: "drain", Kind: "node", Title: "worker-1"}}},
 			}},
 		},
-		Notes: []string{"the plan of worker-2 follows once it exists"},
+		Notes: remedy.Notes("the plan of worker-2 follows once it exists"),
 	}
 }
 
@@ -57,7 +58,7 @@ func TestThePlanOfANewClusterFitsAScreen(t *testing.T) {
 		fresh = append(fresh, Step{Verb: Create, Kind: []string{"file", "sysctl", "directory", "file"}[i%4], Title: fmt.Sprint("/", i), Why: "absent"})
 	}
 	grown = append(append(grown, fresh...), Step{Verb: Restart, Kind: "unit", Title: "kubelet.service", Why: "inputs changed"}, Step{Verb: Delete, Kind: "file", Title: "/old", Why: "not in the spec"})
-	p := Plan{Cluster: "dev", FullCommand: "clusterctl plan dev.yaml --full", Phases: []PhasePlan{
+	p := Plan{Cluster: "dev", FullCommand: remedy.Clusterctl("plan", "dev.yaml", "--full"), Phases: []PhasePlan{
 		{Name: "os", Doc: "settings", Hosts: []HostPlan{{"cp-1", fresh}, {"cp-2", fresh}, {"cp-3", fresh}, {"w-1", fresh}}},
 		{Name: "etcd", Doc: "members", Hosts: []HostPlan{{"cp-1", fresh[:7]}}},
 		{Name: "nodes", Doc: "kubelets", Hosts: []HostPlan{{"w-1", grown}}},

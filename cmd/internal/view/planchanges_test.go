@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/model/plan"
+	"clusterctl/provision/remedy"
 )
 
 func TestEqualChangesArePrintedOnce(t *testing.T) {
@@ -26,7 +27,7 @@ func TestEqualChangesArePrintedOnce(t *testing.T) {
 
 func TestLongDiffsAreShortened(t *testing.T) {
 	edit := Step{Verb: Update, Kind: "file", Title: "/etc/a", Changes: slices.Repeat([]Difference{{Op: resource.Removed, Old: "line\x1b[2J\r"}}, 20)}
-	p := Plan{FullCommand: "clusterctl plan dev.yaml --full", Phases: []PhasePlan{{Name: "os", Hosts: []HostPlan{{"w-1", []Step{edit}}}}}}
+	p := Plan{FullCommand: remedy.Clusterctl("plan", "dev.yaml", "--full"), Phases: []PhasePlan{{Name: "os", Hosts: []HostPlan{{"w-1", []Step{edit}}}}}}
 	if got := (Output{}).planText(p, counted); strings.Count(got, "- line\n") != 12 || !strings.Contains(got, "and 8 more\n") || !strings.Contains(got, "--full") {
 		t.Errorf("got\n%s", got)
 	}
@@ -44,7 +45,7 @@ func TestIncompleteImpactPromisesNothing(t *testing.T) {
 }
 
 func TestFirstPlanOfALargeCloudClusterFitsAScreen(t *testing.T) {
-	p := Plan{Cluster: "dev", FullCommand: "clusterctl plan dev.yaml --full", Impact: &Impact{NewCluster: true, Version: "v1.37.4"}}
+	p := Plan{Cluster: "dev", FullCommand: remedy.Clusterctl("plan", "dev.yaml", "--full"), Impact: &Impact{NewCluster: true, Version: "v1.37.4"}}
 	for _, kind := range []string{"network", "subnet", "firewall rule", "load balancer", "address", "policy", "role", "gateway", "route", "key pair"} {
 		p.Provider = append(p.Provider, slices.Repeat([]Change{{Verb: Create, Kind: kind}}, 2)...)
 	}

@@ -24,7 +24,7 @@ func (o Output) planMarkdown(p Plan) string {
 	b.WriteString(impactMarkdown(p))
 	b.WriteString(markdownQuotes("Error", p.Errors))
 	for _, note := range p.Notes {
-		fmt.Fprintf(&b, "> **Note:** %s\n\n", markdownText(note))
+		fmt.Fprintf(&b, "> **Note:** %s\n\n", markdownText(note.String()))
 	}
 	if s.Total == 0 {
 		return b.String()
@@ -90,7 +90,7 @@ func markdownTable(p Plan) string {
 const markdownSteps = "\n<details>"
 
 // markdownRest says that steps are missing.
-const markdownRest remedy.Text = "to list every step: clusterctl plan SPEC --full"
+var markdownRest = remedy.Do("to list every step").Run("clusterctl", "plan", "SPEC", "--full")
 
 // markdownDetails folds text away, as a block whose fence is longer than any in it.
 func markdownDetails(text string, most int) string {

@@ -15,6 +15,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"clusterctl/provision/event"
+	"clusterctl/provision/remedy"
 )
 
 // Progress shows the events of long work on w until stop is called: as one JSON object a line
@@ -286,7 +287,7 @@ func (p *liveProgress) permanent(e event.Event, phase *phaseWork, started time.T
 	case e.Kind == event.PhaseEnd && phase.endedEmpty(e):
 		return ""
 	case e.Kind == event.PhaseEnd && e.Err != nil:
-		mark, text = p.color.red("✗"), p.color.bold(oneLine(e.Phase))+" "+firstThenIndented(phaseEndText(e, phase))
+		mark, text = p.color.red("✗"), p.color.bold(oneLine(e.Phase))+" "+oneLine(phaseEndText(e, phase))
 	case e.Kind == event.PhaseEnd:
 		mark, text = p.color.green("✓"), p.color.bold(oneLine(e.Phase))+" "+oneLine(phaseEndText(e, phase))
 	case e.Kind == event.StepEnd && e.Err != nil:
@@ -294,17 +295,19 @@ func (p *liveProgress) permanent(e event.Event, phase *phaseWork, started time.T
 	case e.Kind == event.StepEnd && tookOf(e, started) >= notableTime:
 		mark, text = " ", p.color.faint(oneLine(joinHost(e.Host, e.Text))+" "+humanDuration(tookOf(e, started)))
 	case e.Kind == event.Note:
-		mark, text = " ", firstThenIndented(joinHost(e.Host, withError(e.Text, e.Err)))
+		mark, text = " ", firstThenIndented(problemOf(e))
 	case e.Kind == event.Warning:
-		mark, text = p.color.yellow("!"), firstThenIndented(joinHost(e.Host, withError(e.Text, e.Err)))
+		mark, text = p.color.yellow("!"), firstThenIndented(problemOf(e))
 	default:
 		return ""
 	}
 	return mark + " " + text + "\n"
 }
 
-// firstThenIndented keeps the lines of text under each other behind a mark.
-func firstThenIndented(text string) string { return strings.TrimSpace(Output{}.aligned("  ", text)) }
+// firstThenIndented keeps the lines of a problem under each other behind a mark.
+func firstThenIndented(p remedy.Problem) string {
+	return strings.TrimSpace(Output{}.cause("  ", p.Statement()) + Output{}.steps("  ", p.Steps))
+}
 
 // region is the live lines: phases, below each what it waits for and what its hosts do. When
 // they are more than height the last one says how many are omitted.

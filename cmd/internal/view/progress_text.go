@@ -80,10 +80,11 @@ func (p *plainProgress) line(at time.Time, parts ...string) {
 	_, _ = fmt.Fprintf(p.w, "%s %s\n", at.UTC().Format(progressTime), strings.Join(parts, ": ")) // see Progress on write errors
 }
 
-// message writes a note or a warning with each clause on its own line.
+// message writes a note or a warning with each step on its own line.
 func (p *plainProgress) message(label string, e event.Event) {
 	stamp := e.Time.UTC().Format(progressTime) + " "
-	_, _ = io.WriteString(p.w, Output{}.aligned(stamp, label+joinHost(e.Host, withError(e.Text, e.Err)))) // see Progress on write errors
+	problem := problemOf(e)
+	_, _ = io.WriteString(p.w, Output{}.cause(stamp, label+problem.Cause)+Output{}.steps(blank(stamp), problem.Steps)) // see Progress on write errors
 }
 
 // heartbeat says what a phase waits for: its gates when there are such, else its steps.
@@ -162,7 +163,7 @@ func phaseEndText(e event.Event, p *phaseWork) string {
 	case e.Err != nil && p.failed: // the step has told why
 		return "stopped after " + took
 	case e.Err != nil:
-		return fmt.Sprintf("stopped after %s: %s", took, headline(e.Err.Error()))
+		return fmt.Sprintf("stopped after %s: %s", took, headline(remedy.Explain(e.Err)[0].Statement()))
 	}
 	if p.done == 0 {
 		return "done in " + took
@@ -172,7 +173,7 @@ func phaseEndText(e event.Event, p *phaseWork) string {
 
 // stepFailure is the headline of a step's error, without the host and the step, which the progress line already names.
 func stepFailure(e event.Event) string {
-	text := strings.TrimPrefix(headline(e.Err.Error()), e.Host+": ")
+	text := strings.TrimPrefix(headline(remedy.Explain(e.Err)[0].Statement()), e.Host+": ")
 	return strings.TrimPrefix(text, "cannot "+e.Text+": ")
 }
 
@@ -183,14 +184,14 @@ func tookOf(e event.Event, start time.Time) time.Duration {
 	return e.Time.Sub(start)
 }
 
-func withError(text string, err error) string {
-	switch {
-	case err == nil:
-		return text
-	case text == "":
-		return err.Error()
+// problemOf returns what a note or a warning says.
+func problemOf(e event.Event) remedy.Problem {
+	p := remedy.Explain(e.Err).Merge().With(e.Steps)
+	if e.Text != "" && e.Err != nil {
+		p.Cause = ": " + p.Cause
 	}
-	return text + ": " + err.Error()
+	p.Cause = joinHost(e.Host, e.Text+p.Cause)
+	return p
 }
 
 func joinHost(host, text string) string {
@@ -219,13 +220,14 @@ type ProgressLine struct {
 	// TookSeconds is how long the phase or step took, on phase-end and step-end.
 	TookSeconds float64 `json:"tookSeconds,omitempty"`
 	// Error is what went wrong, or for a wait the last reason why the condition is not good.
-	Error    string      `json:"error,omitempty"`
-	Check    string      `json:"check,omitempty"`    // finding: the check's name
-	Code     string      `json:"code,omitempty"`     // finding, error: the stable identifier
-	Severity string      `json:"severity,omitempty"` // finding: error or warning
-	Remedy   remedy.Text `json:"remedy,omitempty"`   // finding, error: what to do next
-	ExitCode int         `json:"exitCode,omitempty"` // error: what the process ends with
-	Cluster  string      `json:"cluster,omitempty"`  // when a command works on several
+	Error    string       `json:"error,omitempty"`
+	Check    string       `json:"check,omitempty"`    // finding: the check's name
+	Code     string       `json:"code,omitempty"`     // finding, error: the stable identifier
+	Severity string       `json:"severity,omitempty"` // finding: error or warning
+	Remedy   remedy.Steps `json:"remedy,omitempty"`   // finding, error: what to do next
+	Steps    []RemedyStep `json:"steps,omitempty"`    // finding, note, warning, error: each step of the remedy
+	ExitCode int          `json:"exitCode,omitempty"` // error: what the process ends with
+	Cluster  string       `json:"cluster,omitempty"`  // when a command works on several
 
 	Rollout  *event.Progress `json:"rollout,omitempty"`
 	Position event.Position  `json:"position,omitzero"`
@@ -234,13 +236,14 @@ type ProgressLine struct {
 // FindingLines writes what checks found as lines of kind finding.
 func FindingLines(w io.Writer, findings []Finding) {
 	for _, f := range findings {
-		writeLine(w, ProgressLine{Schema: schema, Time: time.Now().UTC(), Kind: findingKind, Host: f.Host, Text: f.Message, Check: f.Check, Code: f.Code, Severity: f.Severity, Remedy: f.Remedy})
+		writeLine(w, ProgressLine{Schema: schema, Time: time.Now().UTC(), Kind: findingKind, Host: f.Host, Text: f.Message, Check: f.Check, Code: f.Code, Severity: f.Severity, Remedy: f.Remedy, Steps: f.Steps})
 	}
 }
 
 // ErrorLine writes why a command ended as a line of kind error.
-func ErrorLine(w io.Writer, err error, hint remedy.Text, code string, exit int) {
-	writeLine(w, ProgressLine{Schema: schema, Time: time.Now().UTC(), Kind: errorKind, Error: err.Error(), Remedy: hint, Code: code, ExitCode: exit})
+func ErrorLine(w io.Writer, err error, hint remedy.Steps, code string, exit int) {
+	steps := RemedySteps(remedy.Explain(err).Merge().With(hint).Steps)
+	writeLine(w, ProgressLine{Schema: schema, Time: time.Now().UTC(), Kind: errorKind, Error: err.Error(), Remedy: hint, Steps: steps, Code: code, ExitCode: exit})
 }
 
 func writeLine(w io.Writer, line ProgressLine) {
@@ -253,10 +256,13 @@ type jsonProgress struct{ w io.Writer }
 func (p jsonProgress) event(e event.Event) {
 	line := ProgressLine{
 		Schema: schema, Time: e.Time.UTC(), Kind: e.Kind, Phase: e.Phase, Host: e.Host,
-		Text: e.Text, Total: e.Total, TookSeconds: e.Took.Seconds(), Rollout: e.Progress, Position: e.Position,
+		Text: e.Message(), Total: e.Total, TookSeconds: e.Took.Seconds(), Rollout: e.Progress, Position: e.Position,
 	}
 	if e.Err != nil {
 		line.Error = e.Err.Error()
+	}
+	if e.Kind == event.Note || e.Kind == event.Warning {
+		line.Steps = RemedySteps(problemOf(e).Steps)
 	}
 	writeLine(p.w, line)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/phases/workflows/reboot"
+	"clusterctl/provision/remedy"
 )
 
 type rebootHost struct {
@@ -28,15 +29,15 @@ func (o Output) RebootPlan(cluster string, p reboot.Plan) error {
 		rows = append(rows, []string{h.Name, h.Role, cmp.Or(strings.Join(h.Steps, ", "), "-"), h.Note})
 	}
 	return o.write(struct {
-		Schema         string       `json:"schema"`
-		Cluster        string       `json:"cluster"`
-		Hosts          []rebootHost `json:"hosts"`
-		MaxUnavailable int          `json:"maxUnavailable"`
-		Notes          []string     `json:"notes"`
+		Schema         string          `json:"schema"`
+		Cluster        string          `json:"cluster"`
+		Hosts          []rebootHost    `json:"hosts"`
+		MaxUnavailable int             `json:"maxUnavailable"`
+		Notes          remedy.Problems `json:"notes"`
 	}{schema, cluster, orEmpty(hosts), p.MaxUnavailable, orEmpty(p.Notes)}, func() string {
 		text := o.table([]string{"HOST", "ROLE", "STEPS", "NOTE"}, rows) + fmt.Sprintf("At most %s will be rebooted at a time.\n", plural(p.MaxUnavailable, "worker"))
 		for _, note := range p.Notes {
-			text += o.message("note: ", note)
+			text += o.problems("note: ", note)
 		}
 		return text
 	})

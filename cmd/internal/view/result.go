@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/phases/pipeline/session"
+	"clusterctl/provision/remedy"
 )
 
 // Result is the JSON result of every command that changes a cluster. Each command adds its own fields.
@@ -36,8 +37,14 @@ type Changes struct {
 
 // Failure is the error with which a command has ended.
 type Failure struct {
-	Code    string `json:"code"`
-	Message string `json:"message"`
+	Code    string       `json:"code"`
+	Message string       `json:"message"`
+	Steps   []RemedyStep `json:"steps,omitempty"`
+}
+
+// NewFailure describes an error.
+func NewFailure(code string, err error) *Failure {
+	return &Failure{Code: code, Message: err.Error(), Steps: RemedySteps(remedy.Explain(err).Merge().Steps)}
 }
 
 // Result writes a result together with the command's own fields, which are a JSON object or empty.

@@ -10,22 +10,21 @@ import (
 
 // lastRun describes an unfinished run and a paused or stopped rollout, which may be nil. A stopped rollout is the
 // unfinished run, so both share one message.
-func (o Output) lastRun(unfinished string, r *status.Rollout) string {
+func (o Output) lastRun(unfinished remedy.Problem, r *status.Rollout) string {
 	label := "unfinished run:"
 	switch {
-	case r == nil && unfinished == "":
+	case r == nil && unfinished.IsZero():
 		return ""
 	case r == nil:
 	case r.State == status.Paused:
-		label, unfinished = "paused rollout:", "the hosts and phases after "+r.After+" are not updated yet; to resume it: "+r.Resume.String()
+		label, unfinished = "paused rollout:", remedy.Problemf("the hosts and phases after %s are not updated yet", r.After).With(remedy.Do("to resume it").Run(r.Resume...))
 	default:
-		outcome := remedy.Headline(unfinished)
 		if r.Reason != "" {
-			outcome += ": " + remedy.Quote(remedy.Headline(r.Reason))
+			unfinished.Cause += ":\n" + headline(r.Reason)
 		}
-		unfinished = outcome + "; to resume the stopped rollout: " + r.Resume.String()
+		unfinished.Steps = remedy.Do("to resume the stopped rollout").Run(r.Resume...)
 	}
-	return o.message(palette(o.Color).yellow(label)+" ", oneLine(unfinished))
+	return o.problems(palette(o.Color).yellow(label)+" ", unfinished)
 }
 
 // otherUnfinished returns the unfinished operations that no other part of the text describes.

@@ -9,8 +9,8 @@ import (
 )
 
 func TestStatusReportsAStoppedRolloutOnce(t *testing.T) {
-	got := Output{}.lastRun(`"clusterctl reboot" failed (run 7); run that command again to continue`, &status.Rollout{State: status.Stopped, Reason: "w-1: the hook failed; fix the hook", Resume: remedy.Split("clusterctl reboot a.yaml w-1")})
-	if want := `unfinished run: "clusterctl reboot" failed (run 7): w-1: the hook failed to resume the stopped rollout: clusterctl reboot a.yaml w-1`; strings.Join(strings.Fields(strings.ReplaceAll(got, ";", "")), " ") != want {
+	got := Output{}.lastRun(remedy.Problemf(`"clusterctl reboot" failed (run 7)`).With(remedy.Do("run that command again to continue")), &status.Rollout{State: status.Stopped, Reason: "w-1: the hook failed\nfix the hook", Resume: remedy.Split("clusterctl reboot a.yaml w-1")})
+	if want := `unfinished run: "clusterctl reboot" failed (run 7): | w-1: the hook failed to resume the stopped rollout: clusterctl reboot a.yaml w-1`; strings.Join(strings.Fields(got), " ") != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

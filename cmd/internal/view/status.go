@@ -18,13 +18,13 @@ const soon = 30 * 24 * time.Hour
 
 // Status is what was seen of a cluster.
 type Status struct {
-	At                time.Time `json:"time"` // when it was seen
-	Cluster           string    `json:"cluster"`
-	KubernetesVersion string    `json:"kubernetesVersion"`        // of the spec
-	Former            string    `json:"former,omitempty"`         // version that the control plane emulates and that the cluster may go back to
-	UnfinishedRun     string    `json:"unfinishedRun,omitempty"`  // the run that did not end, for people
-	Verified          time.Time `json:"verified,omitzero"`        // when the last run ended, an up that saw everything answer
-	UnattendedUntil   time.Time `json:"unattendedUntil,omitzero"` // hosts renew their certificates until then, with nobody there
+	At                time.Time      `json:"time"` // when it was seen
+	Cluster           string         `json:"cluster"`
+	KubernetesVersion string         `json:"kubernetesVersion"`        // of the spec
+	Former            string         `json:"former,omitempty"`         // version that the control plane emulates and that the cluster may go back to
+	UnfinishedRun     remedy.Problem `json:"unfinishedRun,omitzero"`   // the run that did not end, for people
+	Verified          time.Time      `json:"verified,omitzero"`        // when the last run ended, an up that saw everything answer
+	UnattendedUntil   time.Time      `json:"unattendedUntil,omitzero"` // hosts renew their certificates until then, with nobody there
 	// Rollout is set if the last run is a rollout that was paused or stopped.
 	Rollout *status.Rollout `json:"rollout,omitempty"`
 	// Unfinished lists the operations that have begun and not ended.
@@ -36,11 +36,11 @@ type Status struct {
 	// Leaked lists the credentials that still work, because their revocation has not finished.
 	Leaked []string `json:"leaked,omitempty"`
 	// ProvenRestore is of the last backup of etcd that a control plane has restored and read; omitted: none was.
-	ProvenRestore *ProvenRestore `json:"provenRestore,omitempty"`
-	Hosts         []HostStatus   `json:"hosts"`
-	Etcd          []EtcdMember   `json:"etcd"`
-	API           []APIServer    `json:"api"`
-	Problems      []string       `json:"problems"` // what a person should look at; empty when all is well
+	ProvenRestore *ProvenRestore  `json:"provenRestore,omitempty"`
+	Hosts         []HostStatus    `json:"hosts"`
+	Etcd          []EtcdMember    `json:"etcd"`
+	API           []APIServer     `json:"api"`
+	Problems      remedy.Problems `json:"problems"` // what a person should look at; empty when all is well
 	// Findings has the problems and the warnings with their codes.
 	Findings []Finding `json:"findings"`
 	// Running is the run that holds the cluster lock.
@@ -50,7 +50,7 @@ type Status struct {
 	// NewestBackup is when the newest backup in the bucket or the state was taken.
 	NewestBackup time.Time `json:"newestBackup,omitzero"`
 	// Warnings do not affect the exit code.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings remedy.Problems `json:"warnings,omitempty"`
 	// Standby lists the autoscaled hosts that are not in Hosts, because they are off or are being started or stopped.
 	Standby []status.StandbyHost `json:"standby,omitempty"`
 	// VirtualIP is omitted if the spec has none.
@@ -162,7 +162,7 @@ func (o Output) statusText(s Status) string {
 	b.WriteString(o.lastRun(s.UnfinishedRun, s.Rollout))
 	unfinished := s.otherUnfinished()
 	for _, op := range unfinished {
-		b.WriteString(o.message(paint.yellow("unfinished:")+" ", oneLine(op.Text())))
+		b.WriteString(o.problems(paint.yellow("unfinished:")+" ", op.Problem()))
 	}
 	fmt.Fprintf(&b, "%s Kubernetes %s\n", paint.bold("Cluster "+oneLine(s.Cluster)+":"), oneLine(s.KubernetesVersion))
 	if s.Former != "" {
@@ -179,13 +179,13 @@ func (o Output) statusText(s Status) string {
 		fmt.Fprintf(&b, "Newest off-site backup: %s.\n", humanDate(s.OffSiteBackup, s.At))
 	}
 	for _, warning := range s.Warnings {
-		b.WriteString(o.message(paint.yellow("warning:")+" ", oneLine(warning)))
+		b.WriteString(o.problems(paint.yellow("warning:")+" ", warning))
 	}
 	if p := s.ProvenRestore; p != nil {
 		fmt.Fprintf(&b, "Last successful etcd restore test: %s on %s (%d keys restored in %d s).\n", humanDate(p.At, s.At), oneLine(p.Host), p.Keys, p.Seconds)
 	}
 	if a := s.Adoption; a != nil {
-		b.WriteString(o.message(paint.yellow("adoption:")+" ", oneLine(a.Message+"; "+string(a.Remedy))))
+		b.WriteString(o.problems(paint.yellow("adoption:")+" ", remedy.Problem{Cause: a.Message, Steps: a.Remedy}))
 	}
 	for _, part := range []string{o.hostTable(s), o.standbyTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API), o.virtualIPTable(s.VirtualIP)} {
 		if part != "" {
@@ -200,10 +200,10 @@ func (o Output) statusText(s Status) string {
 		if s.Adoption != nil {
 			others = append(others, "an open adoption")
 		}
-		if s.UnfinishedRun != "" {
+		if !s.UnfinishedRun.IsZero() {
 			others = append(others, "an unfinished run")
 		}
-		if s.Rollout != nil && s.UnfinishedRun == "" {
+		if s.Rollout != nil && s.UnfinishedRun.IsZero() {
 			others = append(others, "a paused rollout")
 		}
 		if len(unfinished) > 0 {
@@ -217,11 +217,11 @@ func (o Output) statusText(s Status) string {
 		return b.String()
 	}
 	b.WriteString("\n" + paint.bold("PROBLEMS") + "\n")
-	if s.UnfinishedRun != "" {
+	if !s.UnfinishedRun.IsZero() {
 		b.WriteString("The unfinished run (shown above) may be the cause.\n")
 	}
 	for _, problem := range s.Problems {
-		b.WriteString(o.message(paint.red("!")+" ", oneLine(problem)))
+		b.WriteString(o.problems(paint.red("!")+" ", problem))
 	}
 	if !s.Verified.IsZero() {
 		fmt.Fprintf(&b, "All health checks passed when \"up\" last finished, at %s.\n", s.Verified.UTC().Format("2006-01-02 15:04:05 UTC"))
@@ -362,7 +362,7 @@ func dash(s string) string {
 }
 
 // rotationAdvice omits the switch to a new cluster CA once that is done.
-func (s Status) rotationAdvice(name string) remedy.Text {
+func (s Status) rotationAdvice(name string) remedy.Steps {
 	switched := func(op pending.Operation) bool { return op.SwitchedCA }
 	if i := slices.IndexFunc(s.Unfinished, switched); name == "ca" && i >= 0 {
 		return s.Unfinished[i].Advice()
@@ -371,12 +371,19 @@ func (s Status) rotationAdvice(name string) remedy.Text {
 }
 
 // continues is how a rotation goes on, by the name of what is rotated.
-var continues = map[string]remedy.Text{
-	"ca":              "first, resume the rotation to switch to the new CA: clusterctl certs rotate SPEC --ca cluster; then stop trusting the previous CA: clusterctl certs rotate SPEC --ca cluster --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --ca cluster --rollback",
-	"etcd-ca":         "to resume: clusterctl certs rotate SPEC --ca etcd; to undo the rotation instead: clusterctl certs rotate SPEC --ca etcd --rollback",
-	"front-proxy-ca":  "to resume: clusterctl certs rotate SPEC --ca front-proxy; to undo the rotation instead: clusterctl certs rotate SPEC --ca front-proxy --rollback",
-	"service-account": "first, resume the rotation if it was interrupted: clusterctl certs rotate SPEC --service-account-key; then, at least one hour after the switch to the new key, stop trusting the previous key: clusterctl certs rotate SPEC --service-account-key --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --service-account-key --rollback",
-	"encryption":      "to resume: clusterctl certs rotate SPEC --encryption-key; to undo the rotation instead: clusterctl certs rotate SPEC --encryption-key --rollback",
+var continues = map[string]remedy.Steps{
+	"ca": remedy.Do("first, resume the rotation to switch to the new CA").Run("clusterctl", "certs", "rotate", "SPEC", "--ca", "cluster").
+		Then("then stop trusting the previous CA").Run("clusterctl", "certs", "rotate", "SPEC", "--ca", "cluster", "--drop-previous").
+		Then("to undo the rotation instead").Run("clusterctl", "certs", "rotate", "SPEC", "--ca", "cluster", "--rollback"),
+	"etcd-ca": remedy.Do("to resume").Run("clusterctl", "certs", "rotate", "SPEC", "--ca", "etcd").
+		Then("to undo the rotation instead").Run("clusterctl", "certs", "rotate", "SPEC", "--ca", "etcd", "--rollback"),
+	"front-proxy-ca": remedy.Do("to resume").Run("clusterctl", "certs", "rotate", "SPEC", "--ca", "front-proxy").
+		Then("to undo the rotation instead").Run("clusterctl", "certs", "rotate", "SPEC", "--ca", "front-proxy", "--rollback"),
+	"service-account": remedy.Do("first, resume the rotation if it was interrupted").Run("clusterctl", "certs", "rotate", "SPEC", "--service-account-key").
+		Then("then, at least one hour after the switch to the new key, stop trusting the previous key").Run("clusterctl", "certs", "rotate", "SPEC", "--service-account-key", "--drop-previous").
+		Then("to undo the rotation instead").Run("clusterctl", "certs", "rotate", "SPEC", "--service-account-key", "--rollback"),
+	"encryption": remedy.Do("to resume").Run("clusterctl", "certs", "rotate", "SPEC", "--encryption-key").
+		Then("to undo the rotation instead").Run("clusterctl", "certs", "rotate", "SPEC", "--encryption-key", "--rollback"),
 }
 
 var rotationTitles = map[string]string{

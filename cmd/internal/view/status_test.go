@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"clusterctl/provision/remedy"
 )
 
 func exampleStatus() Status {
@@ -14,7 +16,7 @@ func exampleStatus() Status {
 		At:                at,
 		Cluster:           "dev",
 		KubernetesVersion: "v1.37.4",
-		UnfinishedRun:     "upgrade to v1.37.4, begun 2026-03-01 10:12, stopped in phase apiserver",
+		UnfinishedRun:     remedy.Problemf("upgrade to v1.37.4, begun 2026-03-01 10:12, stopped in phase apiserver"),
 		ProvenRestore:     &ProvenRestore{"cp-2", at.Add(-6 * time.Hour), 41, 12345},
 		UnattendedUntil:   at.Add(540 * 24 * time.Hour), Rotations: []string{"service-account"},
 		Hosts: []HostStatus{
@@ -28,7 +30,7 @@ func exampleStatus() Status {
 		},
 		API:       []APIServer{{"cp-1", "ok", "healthy"}, {"cp-2", "etcd failed: reason withheld", "unhealthy"}},
 		VirtualIP: &VirtualIP{"10.89.0.100", []string{"cp-1"}, "ok", "healthy"},
-		Problems:  []string{"cp-2: the certificate etcd-peer ended 30 h ago; run \"clusterctl certs rotate\"", "worker-1 cannot be reached"},
+		Problems:  remedy.Notes("cp-2: the certificate etcd-peer ended 30 h ago; run \"clusterctl certs rotate\"", "worker-1 cannot be reached"),
 	}
 }
 

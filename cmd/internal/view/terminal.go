@@ -77,7 +77,7 @@ func (p palette) paint(style ansi.Style, s string) string {
 // libraries and may hold line breaks and escape sequences.
 func oneLine(s string) string {
 	return withoutWorkflowCommands(strings.Join(strings.FieldsFunc(ansi.Strip(s), func(r rune) bool {
-		return unicode.IsControl(r) || r == ' '
+		return unicode.IsControl(r) || unicode.IsSpace(r)
 	}), " "))
 }
 

@@ -15,8 +15,8 @@ type Triage struct {
 	Target  string       `json:"target"` // KIND/NAMESPACE/NAME
 	Steps   []TriageStep `json:"steps"`  // in the order in which each needs the one before it
 	// Component is the part of the cluster at fault; empty where everything answers.
-	Component string      `json:"component"`
-	Remedy    remedy.Text `json:"remedy,omitempty"`
+	Component string       `json:"component"`
+	Remedy    remedy.Steps `json:"remedy,omitempty"`
 }
 
 // TriageStep is one part of the way.

@@ -117,7 +117,7 @@ func (o Output) Paused(p Paused) error {
 		if p.To != "" {
 			args = append(args, "--to", p.To)
 		}
-		return fmt.Sprintf("Cluster %s: paused after %s; %s\n", oneLine(p.Cluster), oneLine(p.After), remedy.Textf("to continue: clusterctl upgrade %s", args))
+		return fmt.Sprintf("Cluster %s: paused after %s; %s\n", oneLine(p.Cluster), oneLine(p.After), remedy.Do("to continue").Run("clusterctl", "upgrade").Args(args...))
 	})
 }
 

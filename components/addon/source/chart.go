@@ -84,7 +84,7 @@ func (r Reader) load(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
 	path := spec.JoinPath(r.Dir, c.Chart)
 	switch info, err := os.Stat(path); {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, remedy.With(fmt.Errorf("the local path %q does not exist", path), "for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\"")
+		return nil, remedy.With(fmt.Errorf("the local path %q does not exist", path), remedy.Do("for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\""))
 	case err == nil && info.IsDir():
 		return r.loadDirectory(path)
 	}
@@ -133,7 +133,7 @@ func (r Reader) installable(loaded *chart.Chart, c spec.Chart, valuesJSON []byte
 	}
 	if len(missing) > 0 {
 		return remedy.With(fmt.Errorf("dependencies are missing from the chart's charts/ subdirectory: %s", strings.Join(missing, ", ")),
-			"download them: helm dependency build %s", spec.JoinPath(r.Dir, c.Chart))
+			remedy.Do("download them").Run("helm", "dependency", "build", spec.JoinPath(r.Dir, c.Chart)))
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func collect(out []object, o object, value json.RawMessage) ([]object, error) {
 		return append(out, o), kjson.Unmarshal(value, &o.Object)
 	}
 	if head.GenerateName != "" {
-		return nil, remedy.With(fmt.Errorf("%s: the %s uses generateName, which is not supported", at, head.Kind), "set metadata.name instead")
+		return nil, remedy.With(fmt.Errorf("%s: the %s uses generateName, which is not supported", at, head.Kind), remedy.Do("set metadata.name instead"))
 	}
 	decoded, _ := runtime.Decode(unstructured.UnstructuredJSONScheme, value) // its errors quote the whole object
 	list, ok := decoded.(*unstructured.UnstructuredList)

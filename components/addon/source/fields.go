@@ -77,7 +77,7 @@ func typeError(path string, wrong *json.UnmarshalTypeError) error {
 	switch wrong.Type.Kind() {
 	case reflect.String:
 		if want = "a string"; kind == "number" || kind == "bool" {
-			return remedy.With(fmt.Errorf("%s must be a string, not a %s", path, got), "put the value in quotes")
+			return remedy.With(fmt.Errorf("%s must be a string, not a %s", path, got), remedy.Do("put the value in quotes"))
 		}
 	case reflect.Bool:
 		want = "true or false"

@@ -9,8 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-
-	"clusterctl/provision/remedy"
 )
 
 // The interpreter is a child process that runs kustomize. It has an empty environment, and can use only its standard
@@ -54,9 +52,9 @@ func interpret(ctx context.Context, dir string) (result kustomized, err error) {
 		return result, ctx.Err()
 	case err != nil:
 		reason, _, _ := strings.Cut(stderr.String(), "\n")
-		return result, fmt.Errorf("the interpreter stopped without a result (%v, %v): %s", err, exit, remedy.Quote(reason))
+		return result, fmt.Errorf("the interpreter stopped without a result (%v, %v): %s", err, exit, reason)
 	case last.Error != "":
-		return result, errors.New(remedy.Quote(last.Error))
+		return result, errors.New(last.Error)
 	}
 	return last.Result, nil
 }

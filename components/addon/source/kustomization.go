@@ -35,7 +35,7 @@ func kustomizedObjects(dir string) ([]object, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	case built.NotLocal != "":
-		return nil, remedy.With(fmt.Errorf("%s %w", remedy.Quote(built.NotLocal), errNotLocal), "correct the path, or download the resource and reference the local copy")
+		return nil, remedy.With(fmt.Errorf("%s %w", built.NotLocal, errNotLocal), remedy.Do("correct the path, or download the resource and reference the local copy"))
 	}
 	var out []object
 	for _, text := range built.Objects {

@@ -51,7 +51,7 @@ func (r Reader) manifests(path string) ([]object, error) {
 	case slices.ContainsFunc(names, isKustomization):
 		return kustomizedObjects(dir)
 	case slices.Contains(names, "Chart.yaml"):
-		return nil, remedy.With(errors.New(dir+" is a Helm chart"), "list it in spec.addons.charts")
+		return nil, remedy.With(errors.New(dir+" is a Helm chart"), remedy.Do("list it in spec.addons.charts"))
 	}
 	var out []object
 	for _, name := range names {

@@ -46,7 +46,7 @@ func pull(ctx context.Context, location string, c spec.Chart, user server, kept 
 	pulled, err := client.Pull(from.String())
 	if refused, ok := errors.AsType[*errcode.ErrorResponse](err); errors.Is(err, auth.ErrBasicCredentialNotFound) ||
 		ok && (refused.StatusCode == http.StatusUnauthorized || refused.StatusCode == http.StatusForbidden) {
-		return "", remedy.With(err, "log in to the registry: helm registry login %s", from.Registry)
+		return "", remedy.With(err, remedy.Do("log in to the registry").Run("helm", "registry", "login", from.Registry))
 	}
 	if err != nil {
 		return "", err

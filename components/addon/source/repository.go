@@ -50,7 +50,7 @@ func (r Reader) download(ctx context.Context, c spec.Chart) ([]byte, error) {
 	}
 	digest, err := fetch(ctx, c, from, cache)
 	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
-		return nil, remedy.With(err, "set the chart's caPath to a PEM file with the server's CA certificate")
+		return nil, remedy.With(err, remedy.Do("set the chart's caPath to a PEM file with the server's CA certificate"))
 	}
 	if err == nil && c.Digest == "" {
 		err = file.Write(pin, []byte(digest), 0o644)
@@ -144,9 +144,9 @@ func get(ctx context.Context, location string, from server) ([]byte, error) {
 		case response.StatusCode != http.StatusUnauthorized && response.StatusCode != http.StatusForbidden:
 		case from.username != "" && !from.authenticates(last):
 			err = remedy.With(fmt.Errorf("%w; the credentials for %s://%s were not sent to %s://%s", err, from.url.Scheme, from.url.Host, last.Scheme, last.Host),
-				"correct the repository's URLs, or set \"chart\" to the URL of the archive")
+				remedy.Do("correct the repository's URLs, or set \"chart\" to the URL of the archive"))
 		default:
-			err = remedy.With(err, "check the credentials of the chart in the spec")
+			err = remedy.With(err, remedy.Do("check the credentials of the chart in the spec"))
 		}
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func (r Reader) server(c spec.Chart, transport *http.Transport) (server, error) 
 		return out, err
 	}
 	if out.password = r.Getenv(c.Credentials.PasswordVariable); out.password == "" {
-		return server{}, remedy.With(errors.New("the repository password is missing"), "provide it in the environment variable %s", c.Credentials.PasswordVariable)
+		return server{}, remedy.With(errors.New("the repository password is missing"), remedy.Do("provide it in the environment variable %s", c.Credentials.PasswordVariable))
 	}
 	return out, nil
 }
@@ -69,7 +69,7 @@ func (r Reader) transport(c spec.Chart) (*http.Transport, error) {
 		return nil, err
 	}
 	if !roots.AppendCertsFromPEM(text) {
-		return nil, remedy.With(fmt.Errorf("caPath: there is no certificate in %s", path), "specify a PEM file with the CA certificate")
+		return nil, remedy.With(fmt.Errorf("caPath: there is no certificate in %s", path), remedy.Do("specify a PEM file with the CA certificate"))
 	}
 	transport.TLSClientConfig = &tls.Config{RootCAs: roots}
 	return transport, nil

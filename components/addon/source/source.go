@@ -156,7 +156,7 @@ func distinct(objects []object) ([]object, error) {
 		}
 		other := out[i]
 		if !o.spare && !other.spare {
-			return nil, remedy.With(fmt.Errorf("%s: %s is already defined in %s", o.at, m.Title(), other.at), "remove one of the two definitions")
+			return nil, remedy.With(fmt.Errorf("%s: %s is already defined in %s", o.at, m.Title(), other.at), remedy.Do("remove one of the two definitions"))
 		}
 		if other.spare {
 			out[i] = o
@@ -185,7 +185,7 @@ func (r Reader) resources(objects []object) ([]resource.Resource, error) {
 			out = append(out, m)
 		case !o.spare && had.Digest() != m.Digest():
 			return nil, remedy.With(fmt.Errorf("%s: an earlier add-on also defines %s", o.at, m.Title()),
-				"remove one of the two definitions")
+				remedy.Do("remove one of the two definitions"))
 		}
 	}
 	return out, nil

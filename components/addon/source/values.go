@@ -84,7 +84,7 @@ func withSecrets(c spec.Chart, merged map[string]any, secret func(variable strin
 		})
 		if err != nil || !placed {
 			return nil, remedy.With(fmt.Errorf("secretValues: %q is not a valid value path", path),
-				"use the path syntax of \"helm --set\", such as auth.password or users[0].password")
+				remedy.Do("use the path syntax of \"helm --set\", such as auth.password or users[0].password"))
 		}
 	}
 	return json.Marshal(out)
@@ -112,7 +112,7 @@ func placeholder(name string) string { return "$" + name }
 func (r Reader) missing(c spec.Chart) error {
 	for _, path := range slices.Sorted(maps.Keys(c.SecretValues)) {
 		if name := c.SecretValues[path]; r.Getenv(name) == "" {
-			return remedy.With(fmt.Errorf("the secret value %s is missing", path), "provide it in the environment variable %s", name)
+			return remedy.With(fmt.Errorf("the secret value %s is missing", path), remedy.Do("provide it in the environment variable %s", name))
 		}
 	}
 	return nil

@@ -104,7 +104,7 @@ func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 	}
 	if strings.HasPrefix(block.Type, "ENCRYPTED ") {
 		return nil, remedy.With(errors.New("encrypted keys, such as those from \"cosign generate-key-pair\", are not supported"),
-			"generate a signing key: openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bundle.key")
+			remedy.Do("generate a signing key").Run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", "bundle.key"))
 	}
 	if key, err := x509.ParseECPrivateKey(block.Bytes); err == nil {
 		return key, nil
@@ -115,7 +115,7 @@ func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 	}
 	if err != nil {
 		return nil, remedy.With(errors.New("the file is not a PKCS#8 private key (OpenSSH keys are not supported)"),
-			"generate a signing key: openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bundle.key")
+			remedy.Do("generate a signing key").Run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", "bundle.key"))
 	}
 	switch key := key.(type) {
 	case *ecdsa.PrivateKey:
@@ -133,7 +133,7 @@ func ParsePublicKey(text []byte) (crypto.PublicKey, error) {
 		return nil, errors.New("the key is not a PEM file")
 	}
 	if strings.HasSuffix(block.Type, "PRIVATE KEY") {
-		return nil, remedy.With(errors.New("expected a public key, got a private key"), "extract the public key: openssl pkey -in FILE -pubout")
+		return nil, remedy.With(errors.New("expected a public key, got a private key"), remedy.Do("extract the public key").Run("openssl", "pkey", "-in", "FILE", "-pubout"))
 	}
 	return x509.ParsePKIXPublicKey(block.Bytes)
 }

@@ -66,7 +66,7 @@ func (s Selection) resolve(stored []backup.Object, mapper meta.RESTMapper) ([]ba
 		case len(found) == 0:
 			return nil, nil, notFound(fmt.Sprintf("object that matches %q", term))
 		case name != "" && len(found) > 1 && len(s.Namespaces) == 0:
-			return nil, nil, remedy.Refuse("%s exists in several namespaces, such as %s and %s; %s", term, found[0].Namespace, found[1].Namespace, remedy.Text("choose one with --namespace"))
+			return nil, nil, remedy.With(remedy.Refuse("%s exists in several namespaces, such as %s and %s", term, found[0].Namespace, found[1].Namespace), remedy.Do("choose one with --namespace"))
 		}
 		for _, o := range found {
 			if selected.Insert(o); name != "" {
@@ -82,7 +82,7 @@ func filter(objects []backup.Object, keep func(backup.Object) bool) []backup.Obj
 }
 
 func notFound(what string) error {
-	return remedy.Refuse("the backup has no %s; %s", what, remedy.Text("check the name, or choose a backup from before the deletion"))
+	return remedy.With(remedy.Refuse("the backup has no %s", what), remedy.Do("check the name, or choose a backup from before the deletion"))
 }
 
 // kindFor resolves RESOURCE, RESOURCE.GROUP or RESOURCE.VERSION.GROUP.

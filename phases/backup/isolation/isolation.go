@@ -59,8 +59,8 @@ type ExitError struct {
 func (e *ExitError) Error() string { return e.Status }
 
 func unavailable(cause error) error {
-	return remedy.Refuse("cannot isolate the copy of the control plane from the network: %v; %s", cause,
-		remedy.Text("run the command on Linux, as root or with unprivileged user namespaces enabled"))
+	return remedy.With(remedy.Refuse("cannot isolate the copy of the control plane from the network: %v", cause),
+		remedy.Do("run the command on Linux, as root or with unprivileged user namespaces enabled"))
 }
 
 // TempDir returns a private directory on this machine that is deleted with the sandbox.

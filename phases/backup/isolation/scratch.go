@@ -83,8 +83,8 @@ func EnsureSpace(ctx context.Context, bytes int64) error {
 		return fmt.Errorf("cannot use the temporary directory %s: %w", os.TempDir(), err)
 	}
 	if free := int64(disk.Bavail) * int64(disk.Bsize); free < bytes {
-		return remedy.Refuse("not enough disk space in %s: the copy needs %d MiB, and %d MiB are free; %s", os.TempDir(), bytes>>20, free>>20,
-			remedy.Text("set TMPDIR to a directory on a larger file system"))
+		return remedy.With(remedy.Refuse("not enough disk space in %s: the copy needs %d MiB, and %d MiB are free", os.TempDir(), bytes>>20, free>>20),
+			remedy.Do("set TMPDIR to a directory on a larger file system"))
 	}
 	return nil
 }

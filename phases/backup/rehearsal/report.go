@@ -24,14 +24,14 @@ const (
 )
 
 // Remedy returns what to do about findings of this type.
-func (c Code) Remedy() remedy.Text {
+func (c Code) Remedy() remedy.Steps {
 	switch c {
 	case ComponentFailed:
-		return "correct the component's configuration, or resolve the other findings, and rehearse again"
+		return remedy.Do("correct the component's configuration, or resolve the other findings, and rehearse again")
 	case WorkloadRestart:
-		return "make sure that these workloads can restart when the controller manager is upgraded"
+		return remedy.Do("make sure that these workloads can restart when the controller manager is upgraded")
 	}
-	return "export and delete these objects before the upgrade, or migrate them to an API version that both releases serve"
+	return remedy.Do("export and delete these objects before the upgrade, or migrate them to an API version that both releases serve")
 }
 
 // Finding is a problem with one component or object.

@@ -108,7 +108,7 @@ func binary(b *bundle.Bundle, name string) (string, error) {
 		err = b.Check(a)
 	}
 	if err != nil {
-		return "", remedy.With(err, "build the bundle again: %s", b.BuildCommand())
+		return "", remedy.With(err, remedy.Do("build the bundle again").Run(b.BuildCommand()...))
 	}
 	return filepath.Abs(b.Path(a))
 }

@@ -105,7 +105,7 @@ func run(ctx context.Context, v Vector, args []string) (string, error) {
 	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return "", remedy.With(fmt.Errorf("cannot validate the arguments of %s %s, because a test run of the binary on your machine timed out: %w",
-			v.Component, v.Version, ctx.Err()), "run the same command again")
+			v.Component, v.Version, ctx.Err()), remedy.Do("run the same command again"))
 	}
 	if err != nil {
 		return "", fmt.Errorf("cannot validate the arguments of %s %s: %w", v.Component, v.Version, errors.Join(err, ctx.Err()))

@@ -56,7 +56,7 @@ func addonPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 }
 
 // podSecurityRemedy says how to set the level of a namespace. An add-on's podSecurity applies only to its own namespace.
-func podSecurityRemedy(addons spec.Addons, name, namespace string, level api.Level) remedy.Text {
+func podSecurityRemedy(addons spec.Addons, name, namespace string, level api.Level) remedy.Steps {
 	own := metav1.NamespaceDefault
 	for _, m := range addons.Manifests {
 		if m.Name == name {
@@ -69,9 +69,9 @@ func podSecurityRemedy(addons spec.Addons, name, namespace string, level api.Lev
 		}
 	}
 	if own == namespace {
-		return remedy.Textf("make the pods compliant, or set podSecurity: %s on the add-on", level)
+		return remedy.Do("make the pods compliant, or set podSecurity: %s on the add-on", level)
 	}
-	return remedy.Textf("make the pods compliant, or define the Namespace %q in spec.addons.manifests with the label %s=%s", namespace, api.EnforceLevelLabel, level)
+	return remedy.Do("make the pods compliant, or define the Namespace %q in spec.addons.manifests with the label %s=%s", namespace, api.EnforceLevelLabel, level)
 }
 
 // podTemplate returns the pod that a built-in workload creates.

@@ -38,7 +38,7 @@ func TestPlanWarnsAboutAddonPodsThatPodSecurityRejects(t *testing.T) {
 		found, err := addonPods(t.Context(), in)
 		got := ""
 		for _, f := range found {
-			got += f.Message + "; " + string(f.Remedy)
+			got += f.Message + "; " + f.Remedy.String()
 		}
 		if err != nil || got != c.want {
 			t.Errorf("%+v: got %q, error %v", c, got, err)
@@ -49,7 +49,7 @@ func TestPlanWarnsAboutAddonPodsThatPodSecurityRejects(t *testing.T) {
 func TestPodSecurityRemedyDoesNotMoveTheAddon(t *testing.T) {
 	addons := spec.Addons{Manifests: []spec.Manifests{{Name: "shop", Namespace: "shop"}}}
 	const want = "make the pods compliant, or define the Namespace \"agents\" in spec.addons.manifests with the label pod-security.kubernetes.io/enforce=privileged"
-	if got := podSecurityRemedy(addons, "shop", "agents", api.LevelPrivileged); got != want {
+	if got := podSecurityRemedy(addons, "shop", "agents", api.LevelPrivileged); got.String() != want {
 		t.Errorf("got %q", got)
 	}
 }

@@ -31,7 +31,7 @@ func JudgeAddons(ctx context.Context, e *engine.Env) []finding.Finding {
 				if err := c.Check(ctx); err != nil {
 					kind, namespace, name := resource.NoObject{Name: r.Key().Name}.Object()
 					out = append(out, finding.Finding{Check: "addons", Severity: finding.SeverityWarning, Message: fmt.Sprintf("add-on %s: %v", a.Title, err), Scope: finding.Scope{Namespace: namespace},
-						Remedy: remedy.Textf("find out why: clusterctl doctor %s --for %s/%s/%s", e.Cluster.Spec.Path, strings.ToLower(kind.Kind), namespace, name)})
+						Remedy: remedy.Do("find out why").Run("clusterctl", "doctor", e.Cluster.Spec.Path, "--for", strings.ToLower(kind.Kind)+"/"+namespace+"/"+name)})
 				}
 			}
 		}
@@ -60,7 +60,7 @@ func JudgeRoles(ctx context.Context, e *engine.Env) []finding.Finding {
 	var out []finding.Finding
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		out = append(out, finding.Finding{Check: "access", Severity: finding.SeverityWarning, Message: fmt.Sprintf("spec.access references the role %s, which does not exist", name),
-			Remedy: remedy.Textf("list the available roles: clusterctl kubectl %s -- get clusterroles", e.Cluster.Spec.Path)})
+			Remedy: remedy.Do("list the available roles").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "get", "clusterroles")})
 	}
 	return out
 }

@@ -44,7 +44,7 @@ func openAdoption(_ context.Context, in Input) []finding.Finding {
 	for _, field := range slices.Compact(slices.Sorted(slices.Values(fields))) {
 		if was := record.Settings[field]; now[field] != was {
 			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.%s cannot change from %s to %s while the adoption is open", field, cmp.Or(was, "unset"), cmp.Or(now[field], "unset")),
-				remedy.Textf("revert the change until the adoption is closed; %s", pending.CloseAdoption(record, c.Spec.Path))))
+				remedy.Join(remedy.Do("revert the change until the adoption is closed"), pending.CloseAdoption(record, c.Spec.Path))))
 		}
 	}
 	return out
@@ -82,7 +82,7 @@ func adoptionHealth(_ context.Context, in Input) []finding.Finding {
 	}
 	var out []finding.Finding
 	for _, problem := range problems {
-		out = append(out, finding.Refusal(in.Cluster.Spec.Path, "the cluster is unhealthy: "+problem, "repair the cluster, then run the same command again"))
+		out = append(out, finding.Refusal(in.Cluster.Spec.Path, "the cluster is unhealthy: "+problem, remedy.Do("repair the cluster, then run the same command again")))
 	}
 	return out
 }

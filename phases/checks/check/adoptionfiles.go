@@ -89,7 +89,7 @@ func fileUsersOn(ctx context.Context, in Input, h inventory.Host, files *fileuse
 	}
 	for _, u := range users {
 		for _, change := range changes {
-			if f, affected := change.affects(u, files); affected && !slices.Contains(out, f) {
+			if f, affected := change.affects(u, files); affected && !slices.ContainsFunc(out, f.Equal) {
 				out = append(out, f)
 			}
 		}
@@ -162,7 +162,7 @@ func (c fileChange) affects(u fileuse.User, files *fileuse.Files) (f finding.Fin
 			}
 		}
 	}
-	f = finding.Finding{Check: "kubeadm-files", Severity: finding.SeverityWarning, Remedy: "point it at a file that stays; docs/guides/kubeadm.md lists clusterctl's files"}
+	f = finding.Finding{Check: "kubeadm-files", Severity: finding.SeverityWarning, Remedy: remedy.Do("point it at a file that stays").Then("docs/guides/kubeadm.md lists clusterctl's files")}
 	if u.Kind == fileuse.Workload {
 		f.Check = "workloads"
 	}
@@ -176,7 +176,7 @@ func (c fileChange) affects(u fileuse.User, files *fileuse.Files) (f finding.Fin
 	}
 	f.Message = fmt.Sprintf("%s uses %s, which %s", user, somePaths(named), c.effect)
 	if !slices.Contains(successors, "") {
-		f.Remedy = remedy.Textf("while the adoption is open, point it at %s for both the certificate and the key", somePaths(successors))
+		f.Remedy = remedy.Do("while the adoption is open, point it at %s for both the certificate and the key", somePaths(successors))
 	}
 	if c.blocks && u.Kind == fileuse.Component {
 		f.Severity = finding.SeverityError

@@ -60,7 +60,7 @@ func rollbackNeeds(ctx context.Context, in Input) ([]finding.Finding, error) {
 	return append(out, found...), err
 }
 
-func noRollback(do remedy.Text, format string, args ...any) finding.Finding {
+func noRollback(do remedy.Steps, format string, args ...any) finding.Finding {
 	return finding.Finding{Check: "kubeadm-rollback", Severity: finding.SeverityError, Message: "cannot roll back: " + fmt.Sprintf(format, args...), Remedy: do}
 }
 
@@ -74,7 +74,7 @@ func proxyNeeds(ctx context.Context, in Input) (images []string, found []finding
 	_, accountErr := in.Kube.CoreV1().ServiceAccounts(metav1.NamespaceSystem).Get(ctx, spec.KubeProxy, get)
 	switch err := cmp.Or(setErr, configErr, accountErr); {
 	case apierrors.IsNotFound(err):
-		return nil, []finding.Finding{noRollback("recreate the object with \"kubeadm init phase addon kube-proxy\" and the cluster's configuration", "%v", err)}
+		return nil, []finding.Finding{noRollback(remedy.Do("recreate the object with \"kubeadm init phase addon kube-proxy\" and the cluster's configuration"), "%v", err)}
 	case err != nil:
 		return nil, unchecked("", "kubeadm's kube-proxy", err)
 	}
@@ -93,7 +93,7 @@ type returningHost struct {
 	found           []finding.Finding
 }
 
-const restoreFromBackup remedy.Text = "restore it from a backup, or reinstall its package if it is a binary"
+var restoreFromBackup = remedy.Do("restore it from a backup, or reinstall its package if it is a binary")
 
 // original returns the current path of one of kubeadm's files.
 func (r *returningHost) original(file string) string {
@@ -152,7 +152,7 @@ func (r *returningHost) checkFiles(ctx context.Context) error {
 		case !r.files.Exists(file):
 			r.found = append(r.found, noRollback(restoreFromBackup, "%s is missing", file))
 		case !expires.IsZero() && expires.Before(time.Now()):
-			r.found = append(r.found, noRollback("renew that certificate, or complete and finalize the adoption", "the certificate in %s expired on %s", file, expires.Format(time.DateOnly)))
+			r.found = append(r.found, noRollback(remedy.Do("renew that certificate, or complete and finalize the adoption"), "the certificate in %s expired on %s", file, expires.Format(time.DateOnly)))
 		}
 	}
 	return nil
@@ -177,11 +177,11 @@ func (r *returningHost) checkPrograms(ctx context.Context) error {
 	for line := range strings.Lines(string(result.Stdout)) {
 		switch kind, value, _ := strings.Cut(strings.TrimSpace(line), " "); {
 		case kind == "kubelet" && !strings.Contains(value, minor):
-			r.found = append(r.found, noRollback(remedy.Textf("install version %s of the kubelet package", want), "%s is %s", r.record.Kubelet, cmp.Or(value, "missing or does not run")))
+			r.found = append(r.found, noRollback(remedy.Do("install version %s of the kubelet package", want), "%s is %s", r.record.Kubelet, cmp.Or(value, "missing or does not run")))
 		case kind == "runtime":
-			r.found = append(r.found, noRollback("start containerd on the host", "containerd does not respond"))
+			r.found = append(r.found, noRollback(remedy.Do("start containerd on the host"), "containerd does not respond"))
 		case kind == "image":
-			r.found = append(r.found, noRollback(remedy.Textf("import the image, or pull it on the host: crictl pull %s", remedy.Word(value)), "the image %s is missing", value))
+			r.found = append(r.found, noRollback(remedy.Do("import the image, or pull it on the host").Run("crictl", "pull", value), "the image %s is missing", value))
 		}
 	}
 	return err
@@ -202,7 +202,7 @@ func (r *returningHost) checkUnits(ctx context.Context) error {
 	for _, file := range copies {
 		if r.files.Exists(file) {
 			r.found = append(r.found, finding.Finding{Check: "kubeadm-rollback", Severity: finding.SeverityWarning,
-				Message: "the rollback restores your unit " + path.Base(file) + ", but leaves it disabled", Remedy: "if it was enabled before the adoption, enable and start it afterwards"})
+				Message: "the rollback restores your unit " + path.Base(file) + ", but leaves it disabled", Remedy: remedy.Do("if it was enabled before the adoption, enable and start it afterwards")})
 		}
 	}
 	return err

@@ -16,7 +16,7 @@ func TestTLS13OnAWSIsReported(t *testing.T) {
 	for version, findings := range map[string]int{"VersionTLS12": 0, "VersionTLS13": 1} {
 		s.Spec.Kubernetes.APIServerArgs = map[string]string{"tls-min-version": version}
 		got := check.CloudSettings(s)
-		if len(got) != findings || findings > 0 && !strings.Contains(string(got[0].Remedy), "remove tls-min-version from spec.kubernetes.apiServerArgs") {
+		if len(got) != findings || findings > 0 && !strings.Contains(got[0].Remedy.String(), "remove tls-min-version from spec.kubernetes.apiServerArgs") {
 			t.Errorf("%s: findings %v", version, got)
 		}
 	}

@@ -54,7 +54,7 @@ func Unsendable(planned []engine.Planned, bundles ...*bundle.Bundle) []finding.F
 					Check:    BundleCheck,
 					Severity: finding.SeverityError,
 					Message:  err.Error(),
-					Remedy:   remedy.Textf("build the bundle again: %s", b.BuildCommand()),
+					Remedy:   remedy.Do("build the bundle again").Run(b.BuildCommand()...),
 				})
 			}
 		}
@@ -167,5 +167,5 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 func argumentsUnchecked(in Input) []finding.Finding {
 	return []finding.Finding{{Check: "arguments", Severity: finding.SeverityWarning,
 		Message: `the spec's component arguments were not checked, because the bundle was not downloaded; "up" checks them before it changes a host`,
-		Remedy:  remedy.Textf("to download the bundle and check them now: clusterctl upgrade plan %s", in.Cluster.Spec.Path)}}
+		Remedy:  remedy.Do("to download the bundle and check them now").Run("clusterctl", "upgrade", "plan", in.Cluster.Spec.Path)}}
 }

@@ -71,7 +71,7 @@ func longerValidity(_ context.Context, in Input) []finding.Finding {
 		if leaf, ok := c.Secrets.Leaf(h.Name, pki.APIServer); ok && leaf.NotAfter().Sub(leaf.Begin()) > c.Spec.CertificateValidityPeriod()+day {
 			return []finding.Finding{{Check: "certificates", Severity: finding.SeverityWarning,
 				Message: fmt.Sprintf("the current certificates are valid for %d days, which is longer than spec.pki.certificateValidityPeriod", leaf.NotAfter().Sub(leaf.Begin()).Round(day)/day),
-				Remedy:  remedy.Textf("to issue new ones now: clusterctl certs rotate %s", c.Spec.Path)}}
+				Remedy:  remedy.Do("to issue new ones now").Run("clusterctl", "certs", "rotate", c.Spec.Path)}}
 		}
 	}
 	return nil

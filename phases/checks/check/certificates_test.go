@@ -60,7 +60,7 @@ func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
 	i := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.Severity == "error" && strings.Contains(f.Message, "/etc/kubernetes/pki/etcd/ca.crt")
 	})
-	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy != "rotate the CA before it expires: clusterctl certs rotate dev.yaml --ca etcd" {
+	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy.String() != "rotate the CA before it expires: clusterctl certs rotate dev.yaml --ca etcd" {
 		t.Errorf("findings %v", findings)
 	}
 }

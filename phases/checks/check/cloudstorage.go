@@ -49,6 +49,6 @@ func volumesOfDriver(ctx context.Context, api kubernetes.Interface, driver strin
 	}
 	slices.Sort(names)
 	f.Message = fmt.Sprintf("cannot remove the CSI driver %s while it has PersistentVolumes: %s", driver, prose.AtMost(5, names))
-	f.Remedy = remedy.Text("keep spec.addons.storage: cloud, or delete these volumes and their claims first")
+	f.Remedy = remedy.Do("keep spec.addons.storage: cloud, or delete these volumes and their claims first")
 	return []finding.Finding{f}
 }

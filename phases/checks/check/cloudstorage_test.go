@@ -20,7 +20,7 @@ func TestCloudVolumesKeepTheirDriver(t *testing.T) {
 	api := fake.NewClientset(volume("data", &corev1.CSIPersistentVolumeSource{Driver: "ebs.csi.aws.com"}), volume("local", nil))
 	got := volumesOfDriver(t.Context(), api, "ebs.csi.aws.com")
 	if len(got) != 1 || got[0].Severity != finding.SeverityError || !strings.HasSuffix(got[0].Message, "PersistentVolumes: data") ||
-		got[0].Remedy != "keep spec.addons.storage: cloud, or delete these volumes and their claims first" {
+		got[0].Remedy.String() != "keep spec.addons.storage: cloud, or delete these volumes and their claims first" {
 		t.Errorf("findings: %+v", got)
 	}
 	if got := volumesOfDriver(t.Context(), api, "pd.csi.storage.gke.io"); len(got) > 0 {

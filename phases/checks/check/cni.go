@@ -69,7 +69,7 @@ func judgeCNI(ctx context.Context, e *engine.Env, deleted []resource.NoObject) (
 			continue
 		}
 		return []finding.Finding{finding.Refusal(path, why,
-			"to keep the pods running, revert spec.network and the CNI's add-on; to replace the CNI, which terminates all pods, see docs/guides/cni.md")}, nil
+			remedy.Do("to keep the pods running, revert spec.network and the CNI's add-on").Then("to replace the CNI, which terminates all pods, see docs/guides/cni.md"))}, nil
 	}
 	return nil, nil
 }
@@ -97,7 +97,7 @@ func podRange(ctx context.Context, e *engine.Env) []finding.Finding {
 			if err == nil && !slices.ContainsFunc(n.PodCIDRs(), func(r netip.Prefix) bool { return r.Contains(address) }) {
 				return []finding.Finding{{Check: "pod-range", Severity: finding.SeverityWarning,
 					Message: fmt.Sprintf("the CNI gave pod %s/%s the address %s, which is outside spec.network.podCIDR %s", p.Namespace, p.Name, address, n.PodCIDR),
-					Remedy:  remedy.Text("set the CNI's address pool to spec.network.podCIDR")}}
+					Remedy:  remedy.Do("set the CNI's address pool to spec.network.podCIDR")}}
 			}
 		}
 	}
@@ -108,7 +108,7 @@ func podRange(ctx context.Context, e *engine.Env) []finding.Finding {
 func networkRollout(_ context.Context, in Input) (out []finding.Finding) {
 	c := in.Cluster
 	for _, a := range c.OurAddons() {
-		f := finding.Finding{Check: "cni-rollout", Severity: finding.SeverityWarning, Remedy: "try the change on another cluster first, and apply it when pod traffic may be interrupted"}
+		f := finding.Finding{Check: "cni-rollout", Severity: finding.SeverityWarning, Remedy: remedy.Do("try the change on another cluster first, and apply it when pod traffic may be interrupted")}
 		switch r := c.AgentRollout(a); {
 		case r.Unheld:
 			f.Message = fmt.Sprintf("the change of add-on %s can reach all nodes without a test or a rollback, because the CNI's operator controls DaemonSet %s and clusterctl cannot hold it",

@@ -59,7 +59,7 @@ func TestCNIRolloutNamesChangesThatReachAllNodes(t *testing.T) {
 		}
 		found := networkRollout(t.Context(), Input{Env: &engine.Env{Clients: &access.Clients{Cluster: model}}})
 		if (len(found) > 0) != (c.warning != "") || len(found) > 0 && (!strings.HasSuffix(found[0].Message, c.warning) ||
-			found[0].Remedy != "try the change on another cluster first, and apply it when pod traffic may be interrupted") {
+			found[0].Remedy.String() != "try the change on another cluster first, and apply it when pod traffic may be interrupted") {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

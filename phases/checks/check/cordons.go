@@ -34,7 +34,7 @@ func JudgeCordons(nodes []corev1.Node, spec string) []finding.Finding {
 		return nil
 	}
 	f := finding.Finding{Check: "cordons", Severity: finding.SeverityWarning, Message: "cordoned nodes accept no new pods: " + strings.Join(cordoned, ", ")}.
-		With(remedy.Kubectl("when their maintenance is over", spec, append([]string{"uncordon"}, cordoned...)...))
+		With(remedy.Kubectl(remedy.Do("when their maintenance is over"), spec, append([]string{"uncordon"}, cordoned...)...))
 	if !slices.ContainsFunc(nodes, acceptsWorkloads) {
 		f.Severity, f.Message = finding.SeverityError, f.Message+"; no other node accepts workloads"
 	}

@@ -29,14 +29,14 @@ func lostDataDisks(in Input) (out []finding.Finding) {
 		for _, d := range h.DataDisks {
 			f := finding.Finding{Host: h.Name, Check: "local-volumes", Severity: finding.SeverityError,
 				Message: fmt.Sprintf("the data disk %s would be deleted with this host", d),
-				Remedy:  remedy.Textf("copy what you need from the disk; %s", acceptLoss(c, h.Name))}
+				Remedy:  remedy.Join(remedy.Do("copy what you need from the disk"), acceptLoss(c, h.Name))}
 			switch {
 			case h.Name != c.Replace.Host && c.Deferral.Limits(h.Name):
-				f.Severity, f.Message, f.Remedy = finding.SeverityWarning, fmt.Sprintf("the data disk %s stays on this machine", d), ""
+				f.Severity, f.Message, f.Remedy = finding.SeverityWarning, fmt.Sprintf("the data disk %s stays on this machine", d), nil
 			case in.namesHost(h.Name):
-				f.Severity, f.Remedy = finding.SeverityWarning, ""
+				f.Severity, f.Remedy = finding.SeverityWarning, nil
 			case h.Name == c.Replace.Host && c.Replace.Gone:
-				f.Severity, f.Remedy = finding.SeverityWarning, "to keep the data, take a snapshot of the disk in the cloud first"
+				f.Severity, f.Remedy = finding.SeverityWarning, remedy.Do("to keep the data, take a snapshot of the disk in the cloud first")
 			}
 			out = append(out, f)
 		}

@@ -16,7 +16,7 @@ func TestDeletingADataDiskNeedsPermission(t *testing.T) {
 	want := func(blocks bool, advice string) {
 		t.Helper()
 		found := lostDataDisks(in)
-		if len(found) != 1 || found[0].Blocks() != blocks || !strings.Contains(found[0].Message, "db (500 GiB at /mnt/db)") || string(found[0].Remedy) != advice {
+		if len(found) != 1 || found[0].Blocks() != blocks || !strings.Contains(found[0].Message, "db (500 GiB at /mnt/db)") || found[0].Remedy.String() != advice {
 			t.Fatalf("findings %v", found)
 		}
 		if allowed := finding.Ignore(found, []string{"local-volumes"}); len(allowed) != 1 || allowed[0].Blocks() {

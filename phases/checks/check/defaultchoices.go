@@ -22,7 +22,7 @@ import (
 )
 
 // mustChoose is the refusal of a new default that the spec has not chosen.
-func mustChoose(in Input, effect string, do remedy.Text) []finding.Finding {
+func mustChoose(in Input, effect string, do remedy.Steps) []finding.Finding {
 	return []finding.Finding{finding.Refusal(in.Cluster.Spec.Path, "a new default needs your choice: "+effect, do)}
 }
 
@@ -37,7 +37,8 @@ func kubeadmGroupsChoice(ctx context.Context, in Input) []finding.Finding {
 		return nil
 	}
 	return mustChoose(in, fmt.Sprintf("tokens of %s with the group %s would be rejected, and that group has a ClusterRoleBinding", strings.Join(urls, " or "), kubeadmAdmins),
-		"move any such users to another group; then add the expression user.groups.all(g, !g.startsWith('kubeadm:')) to the issuer's userValidationRules in spec.authentication.jwt")
+		remedy.Do("move any such users to another group").
+			Then("then add the expression user.groups.all(g, !g.startsWith('kubeadm:')) to the issuer's userValidationRules in spec.authentication.jwt"))
 }
 
 // webhookChoice names the webhooks without a failure policy that the API servers already call.
@@ -54,19 +55,19 @@ func webhookChoice(_ context.Context, in Input) []finding.Finding {
 		return nil
 	}
 	return mustChoose(in, "an outage of the authorization webhook "+strings.Join(names, " or ")+" would block its users, whom RBAC admits today",
-		"set failurePolicy: Deny in spec.authorization.webhooks; to keep the current behavior, set it to NoOpinion")
+		remedy.Do("set failurePolicy: Deny in spec.authorization.webhooks").Then("to keep the current behavior, set it to NoOpinion"))
 }
 
 func cloudIntegrationChoice(_ context.Context, in Input) (out []finding.Finding) {
 	s := in.Cluster.Spec
 	if network.NeedsMetadataGuard(s.Spec) && s.Spec.Provider.GCP.MetadataAccess == "" {
 		out = mustChoose(in, "pods would lose their node's cloud credentials",
-			"if no pod needs these credentials, set spec.provider.gcp.metadataAccess: deny; to keep them, set it to allow")
+			remedy.Do("if no pod needs these credentials, set spec.provider.gcp.metadataAccess: deny").Then("to keep them, set it to allow"))
 	}
 	storage := s.Spec.Addons.CloudStorage
 	if s.UsesCloudStorage() && storage.HealthCheck == nil && (storage.Registry != "" || mirrors(s, "registry.k8s.io") || mirrors(s, "public.ecr.aws")) {
 		out = append(out, mustChoose(in, "the CSI controller would need the image livenessprobe, which your mirror may lack",
-			"add the image to the mirror and set spec.addons.cloudStorage.healthCheck: true; to run without it, set it to false")...)
+			remedy.Do("add the image to the mirror and set spec.addons.cloudStorage.healthCheck: true").Then("to run without it, set it to false"))...)
 	}
 	return out
 }
@@ -88,7 +89,8 @@ func hubbleChoice(_ context.Context, in Input) ([]finding.Finding, error) {
 		return nil, nil
 	}
 	return mustChoose(in, "the renewal of Hubble's certificates would need the image cilium/certgen, which your mirror may lack",
-		"add the image to the mirror and set hubble.tls.auto.method to cronJob in spec.network.chart.values; to keep certificates that expire after a year, set it to helm"), nil
+		remedy.Do("add the image to the mirror and set hubble.tls.auto.method to cronJob in spec.network.chart.values").
+			Then("to keep certificates that expire after a year, set it to helm")), nil
 }
 
 // mirrors reports whether the nodes pull the images of a registry from another server.
@@ -119,5 +121,5 @@ func imageUsers(ctx context.Context, in Input) ([]finding.Finding, error) {
 	slices.Sort(users)
 	return []finding.Finding{{Check: "image-names", Severity: finding.SeverityError,
 		Message: "a new default needs your choice: nodes would have to pull the images of these pods, which the bundle provides today: " + strings.Join(users, ", "),
-		Remedy:  "if the nodes can pull these images, add image-names to spec.host.ignorePreflight; otherwise, first add them to a mirror in spec.registries"}}, nil
+		Remedy:  remedy.Do("if the nodes can pull these images, add image-names to spec.host.ignorePreflight").Then("otherwise, first add them to a mirror in spec.registries")}}, nil
 }

@@ -101,7 +101,7 @@ func pendingDefaults(c *cluster.Model) (out []finding.Finding) {
 	if c.Reversible() {
 		return nil // Finalizing applies them, and the open adoption has its own finding.
 	}
-	do := remedy.Textf("to apply it: clusterctl up %s", c.Spec.Path)
+	do := remedy.Do("to apply it").Run("clusterctl", "up", c.Spec.Path)
 	for _, text := range DescribeDefaults(c, c.Format.Pending) {
 		out = append(out, finding.Finding{Check: defaultsCheck, Severity: finding.SeverityWarning, Message: "a new default is pending: " + text, Remedy: do})
 	}
@@ -116,7 +116,7 @@ func keptSELinux(c *cluster.Model) []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{{Check: "selinux", Severity: finding.SeverityWarning, Message: "SELinux is enabled on " + strings.Join(hosts, ", ") + ", but confines no pod",
-		Remedy: "to confine pods, set spec.host.selinux: manage; to keep the hosts unchanged, set it to ignore"}}
+		Remedy: remedy.Do("to confine pods, set spec.host.selinux: manage").Then("to keep the hosts unchanged, set it to ignore")}}
 }
 
 // etcdFirewalls returns the etcd members whose firewall clusterctl manages.

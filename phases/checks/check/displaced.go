@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
@@ -75,9 +76,9 @@ func strandedPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 	slices.SortFunc(stranded, disruption.Workload.Compare)
 	f := finding.Finding{Check: "displaced-pods", Severity: finding.SeverityError,
 		Message: "the new taints evict pods of these workloads, and no other node matches their tolerations, node selectors and volumes: " + workloadNames(stranded),
-		Remedy:  "give the pods a toleration first, or add nodes that accept them; to evict them anyway, add --skip-check workloads"}
+		Remedy:  remedy.Do("give the pods a toleration first, or add nodes that accept them").Then("to evict them anyway, add --skip-check workloads")}
 	if slices.Contains(in.SkipChecks, spec.WorkloadsCheck) || in.Cluster.Spec.WorkloadTimeout() == 0 {
-		f.Severity, f.Remedy = finding.SeverityWarning, ""
+		f.Severity, f.Remedy = finding.SeverityWarning, nil
 	}
 	return []finding.Finding{f}, nil
 }

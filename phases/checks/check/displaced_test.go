@@ -93,7 +93,7 @@ func TestTaintsThatStrandPodsAreRefused(t *testing.T) {
 		}
 		for _, f := range found {
 			const remedy = "give the pods a toleration first, or add nodes that accept them; to evict them anyway, add --skip-check workloads"
-			if f.Severity != tt.want || !strings.HasSuffix(f.Message, ": StatefulSet shop/db") || (f.Remedy == remedy) != (tt.want == finding.SeverityError) {
+			if f.Severity != tt.want || !strings.HasSuffix(f.Message, ": StatefulSet shop/db") || (f.Remedy.String() == remedy) != (tt.want == finding.SeverityError) {
 				t.Errorf("%s: finding %+v", name, f)
 			}
 		}

@@ -16,11 +16,11 @@ import (
 
 // JudgeEtcdData reports the members that have different data, or that etcd's own checks have found corrupt.
 func JudgeEtcdData(specPath string, list etcdapi.Members, d etcdapi.Divergence) (out []finding.Finding) {
-	report := func(name, message string, r *remedy.Repair, more ...remedy.Text) {
+	report := func(name, message string, r *remedy.Repair, more ...remedy.Steps) {
 		out = append(out, finding.Finding{Host: name, Check: "etcd-members", Severity: finding.SeverityError, Message: message}.With(r, more...))
 	}
 	replace := func(name string) *remedy.Repair {
-		return remedy.ReplaceHost("replace this etcd member", specPath, name, "--force")
+		return remedy.ReplaceHost(remedy.Do("replace this etcd member"), specPath, name, "--force")
 	}
 	for _, m := range list {
 		if m.Corrupt {
@@ -35,10 +35,10 @@ func JudgeEtcdData(specPath string, list etcdapi.Members, d etcdapi.Divergence) 
 		}
 	case len(d.Suspects) > 0:
 		report(d.Suspects[len(d.Suspects)-1], strings.Join(d.Suspects, " and ")+" hold different etcd data, and clusterctl cannot tell which is correct", nil,
-			remedy.Textf("check the etcd logs on these hosts for corruption, then replace the damaged member: clusterctl replace %s HOST --force", specPath))
+			remedy.Do("check the etcd logs on these hosts for corruption, then replace the damaged member").Run("clusterctl", "replace", specPath, "HOST", "--force"))
 	case list.Frozen() && alive >= 0:
 		report("", "etcd rejects all writes, because it has a CORRUPT alarm that names no current member",
-			remedy.OnHost(remedy.RestartUnit, "clear the alarm", specPath, list[alive].Name, strings.Fields(components.Etcdctl+" alarm disarm")...))
+			remedy.OnHost(remedy.RestartUnit, remedy.Do("clear the alarm"), specPath, list[alive].Name, strings.Fields(components.Etcdctl+" alarm disarm")...))
 	}
 	return out
 }

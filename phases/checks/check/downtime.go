@@ -125,34 +125,34 @@ func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
 	return out
 }
 
-func describeHarm(h disruption.Harm, drained bool) (string, remedy.Text) {
-	during, letFinish := "the reboot", remedy.Text("")
+func describeHarm(h disruption.Harm, drained bool) (string, remedy.Steps) {
+	during, letFinish := "the reboot", remedy.Steps(nil)
 	if drained {
-		during, letFinish = "the drain", "to let them finish, select their pods in spec.upgradePolicy.waitForPods"
+		during, letFinish = "the drain", remedy.Do("to let them finish, select their pods in spec.upgradePolicy.waitForPods")
 	}
 	switch h {
 	case disruption.Fails:
 		return "these Jobs have no retry left, so they will fail if they are still running at " + during, letFinish
 	case disruption.Lost:
-		return "these pods have no controller, so they will not be recreated if the drain removes them", ""
+		return "these pods have no controller, so they will not be recreated if the drain removes them", nil
 	case disruption.NoRoom:
-		return "these workloads fit on no other node, so they will be down until a node can run them", ""
+		return "these workloads fit on no other node, so they will be down until a node can run them", nil
 	case disruption.Volume:
-		return "these workloads have a volume that only one node or pod can use, so they will be down during " + during, ""
+		return "these workloads have a volume that only one node or pod can use, so they will be down during " + during, nil
 	case disruption.Strategy:
-		return "the strategy of these Deployments allows no extra pod, so they will be down during " + during, ""
+		return "the strategy of these Deployments allows no extra pod, so they will be down during " + during, nil
 	case disruption.Budget:
-		return "the PodDisruptionBudgets of these Deployments rule out an extra pod, so they will be down if the drain removes their pods", ""
+		return "the PodDisruptionBudgets of these Deployments rule out an extra pod, so they will be down if the drain removes their pods", nil
 	case disruption.Reduced:
-		return "the other nodes lack the capacity for these workloads, so they will have fewer replicas until a node can run them", ""
+		return "the other nodes lack the capacity for these workloads, so they will have fewer replicas until a node can run them", nil
 	case disruption.Interrupted:
 		return "these workloads run to completion, and will be interrupted by " + during, letFinish
 	case disruption.Delays:
-		return "the drain will wait for the pods of these workloads, and evict them at the timeout of spec.upgradePolicy.waitForPods", ""
+		return "the drain will wait for the pods of these workloads, and evict them at the timeout of spec.upgradePolicy.waitForPods", nil
 	case disruption.Returns:
-		return "these workloads tolerate the cordon, so their pods may return after the eviction and then stay on the node", ""
+		return "these workloads tolerate the cordon, so their pods may return after the eviction and then stay on the node", nil
 	}
-	return "these workloads have no ready replica on another node, so they will be down during " + during, ""
+	return "these workloads have no ready replica on another node, so they will be down during " + during, nil
 }
 
 func workloadNames(all []disruption.Workload) string {

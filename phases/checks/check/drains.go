@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -65,25 +66,28 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options
 		for _, p := range pods {
 			f := finding.Finding{Host: node, Check: "budgets", Severity: finding.SeverityError,
 				Message: fmt.Sprintf("pod %s/%s blocks the drain: %s", p.Namespace, p.Name, p.Why),
-				Remedy:  "relax the PodDisruptionBudget; if the budget is managed by a controller that relaxes it during drains (as Longhorn does), skip this check with spec.host.ignorePreflight: [budgets]"}
+				Remedy: remedy.Do("relax the PodDisruptionBudget").
+					Then("if the budget is managed by a controller that relaxes it during drains (as Longhorn does), skip this check with spec.host.ignorePreflight: [budgets]")}
 			if p.Obstacle == drain.Overlapping {
-				f.Remedy = "change the selectors so that only one PodDisruptionBudget matches the pod"
+				f.Remedy = remedy.Do("change the selectors so that only one PodDisruptionBudget matches the pod")
 			}
 			if p.Obstacle == drain.Stranded {
-				f.Remedy = "start one of these workers, or add another one to the spec"
+				f.Remedy = remedy.Do("start one of these workers, or add another one to the spec")
 			}
 			if p.Obstacle == drain.LocalData {
-				f.Remedy = "relax the PodDisruptionBudget; if the data may be lost, annotate the pod template with cluster-autoscaler.kubernetes.io/safe-to-evict=true, or set spec.upgradePolicy.surgeWithLocalData: true"
+				f.Remedy = remedy.Do("relax the PodDisruptionBudget").
+					Then("if the data may be lost, annotate the pod template with cluster-autoscaler.kubernetes.io/safe-to-evict=true, or set spec.upgradePolicy.surgeWithLocalData: true")
 			}
 			if p.Unmanaged() {
-				f.Remedy = "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete"
+				f.Remedy = remedy.Do("delete the pod, or manage it with a controller").
+					Then("to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete")
 			}
 			if p.Obstacle == drain.Managed {
-				f.Severity, f.Remedy = finding.SeverityWarning, ""
+				f.Severity, f.Remedy = finding.SeverityWarning, nil
 				f.Message = fmt.Sprintf("the drain waits until the operator of pod %s/%s allows its eviction, for example after a switchover: %s", p.Namespace, p.Name, p.Why)
 			}
 			if o.Stuck == drain.Delete {
-				f.Severity, f.Remedy = finding.SeverityWarning, ""
+				f.Severity, f.Remedy = finding.SeverityWarning, nil
 				f.Message += "; the pod will be deleted after the drain timeout (spec.upgradePolicy.stuckBudget)"
 			}
 			out = append(out, f)

@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -61,7 +62,7 @@ func endpoint(ctx context.Context, in Input) []finding.Finding {
 	}
 	f := finding.Finding{Check: "endpoint", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("this machine cannot reach the API at %s, which the kubeconfig uses: %v", address, failed),
-		Remedy:  "check that the name resolves, and that the address forwards TCP to port 6443 of the control-plane hosts"}
+		Remedy:  remedy.Do("check that the name resolves, and that the address forwards TCP to port 6443 of the control-plane hosts")}
 	for _, node := range slices.Backward(c.Inventory.Nodes()) { // Some load balancers do not serve their own targets.
 		h, err := in.Hosts.Get(node.Name)
 		if err != nil || !c.Hosts[node.Name].Online() {
@@ -72,7 +73,7 @@ func endpoint(ctx context.Context, in Input) []finding.Finding {
 				return nil
 			}
 			f.Message += "; it works from " + node.Name
-			f.Remedy = "if clients use the API from here, check this machine's DNS, routes and firewall rules"
+			f.Remedy = remedy.Do("if clients use the API from here, check this machine's DNS, routes and firewall rules")
 		}
 		break
 	}

@@ -32,7 +32,7 @@ func ShrunkQuota(ctx context.Context, e *engine.Env, planned []engine.Planned) [
 		}
 		out = append(out, finding.Finding{Host: s.Key.Host, Check: "etcd-space", Severity: finding.SeverityError,
 			Message: fmt.Sprintf("the etcd database uses %d MiB, so a spec.etcd.quota of %d MiB would block all writes", st.DBSize>>20, quota>>20),
-			Remedy:  remedy.Textf("set a larger quota, or free unused space first: clusterctl etcd defrag %s", e.Cluster.Spec.Path)})
+			Remedy:  remedy.Do("set a larger quota, or free unused space first").Run("clusterctl", "etcd", "defrag", e.Cluster.Spec.Path)})
 	}
 	return out
 }
@@ -48,7 +48,7 @@ func EtcdLatency(m etcdapi.Health) (out []finding.Finding) {
 	if m.SyncSeconds > slowSync {
 		out = append(out, finding.Finding{Host: m.Name, Check: "etcd-members", Severity: finding.SeverityWarning, Scope: finding.Scope{Class: "slow disk"},
 			Message: fmt.Sprintf("etcd's p99 WAL fsync latency is %.0f ms; 10 ms or less is recommended", m.SyncSeconds*1000),
-			Remedy:  "move etcd to a faster or dedicated disk"})
+			Remedy:  remedy.Do("move etcd to a faster or dedicated disk")})
 	}
 	if m.LeaderChanges > restless {
 		out = append(out, finding.Finding{Host: m.Name, Check: "etcd-members", Severity: finding.SeverityWarning, Scope: finding.Scope{Class: "leader changes"},
@@ -83,7 +83,7 @@ func singleMember(_ context.Context, e *engine.Env) []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{{Host: members[0].Name, Check: "etcd-members", Severity: finding.SeverityWarning,
-		Message: "etcd has 1 member and no fault tolerance", Remedy: "run etcd on three hosts for high availability (docs/guides/scaling.md)"}}
+		Message: "etcd has 1 member and no fault tolerance", Remedy: remedy.Do("run etcd on three hosts for high availability (docs/guides/scaling.md)")}}
 }
 
 // etcdDataOnWorkers warns of data that a host kept when it was removed as an etcd member.
@@ -92,7 +92,7 @@ func etcdDataOnWorkers(_ context.Context, in Input) (out []finding.Finding) {
 		if kept := in.Observed.Reports[h.Name].KeptEtcd; len(kept) > 0 {
 			out = append(out, finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityWarning,
 				Message: "this worker has etcd data from an earlier role, which contains every API object: " + strings.Join(kept, ", "),
-				Remedy:  "delete these directories if you no longer need the data"})
+				Remedy:  remedy.Do("delete these directories if you no longer need the data")})
 		}
 	}
 	return out

@@ -15,6 +15,7 @@ import (
 	"clusterctl/components/kubernetes"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // Expressions refuses what API servers would find wrong with the spec's logins and permissions when they start, above all expressions
@@ -37,7 +38,7 @@ func Expressions(c *cluster.Model) ([]finding.Finding, error) {
 	add := func(at *field.Path, found field.ErrorList) {
 		for _, e := range found {
 			why, _, _ := strings.Cut(e.Detail, "\n") // below it the expression is shown again
-			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("%s.%s: %s", at, e.Field, why), "see the CEL reference: https://kubernetes.io/docs/reference/using-api/cel"))
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("%s.%s: %s", at, e.Field, why), remedy.Do("see the CEL reference: https://kubernetes.io/docs/reference/using-api/cel")))
 		}
 	}
 	add(field.NewPath("spec", "authentication"), validation.ValidateAuthenticationConfiguration(authenticationcel.NewDefaultCompiler(), &read, nil))

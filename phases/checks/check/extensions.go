@@ -56,8 +56,7 @@ func judgeAPIs(ctx context.Context, e *engine.Env) ([]finding.Finding, error) {
 	for _, a := range dead {
 		out = append(out, finding.Finding{Check: "registered-apis", Severity: finding.SeverityError, Scope: finding.Scope{Namespace: a.Namespace},
 			Message: fmt.Sprintf("APIService %s has been unavailable since %s: %s%s", a.Name, a.Since.UTC().Format(time.RFC3339), a.Message, waits),
-			Remedy: remedy.Textf("restore its backend, or delete the APIService: clusterctl kubectl %s -- delete apiservice %s",
-				e.Cluster.Spec.Path, a.Name)})
+			Remedy:  remedy.Do("restore its backend, or delete the APIService").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "delete", "apiservice", a.Name)})
 	}
 	return out, nil
 }
@@ -78,7 +77,7 @@ func judgePolicies(ctx context.Context, e *engine.Env) ([]finding.Finding, error
 	return []finding.Finding{{Check: "network-policies", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("NetworkPolicies (%d in total, for example %s/%s) are not enforced: the %s network plugin allows all traffic",
 			len(list.Items), first.Namespace, first.Name, pods.Name),
-		Remedy: "set spec.network.networkPolicies: enforce, or install a policy controller (docs/guides/networking.md)"}}, nil
+		Remedy: remedy.Do("set spec.network.networkPolicies: enforce, or install a policy controller (docs/guides/networking.md)")}}, nil
 }
 
 // judgeExternalIPs names Services that work, and that the API server would not take again.
@@ -96,7 +95,8 @@ func judgeExternalIPs(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 	}
 	return []finding.Finding{{Check: "external-ips", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("Service %s/%s uses externalIPs, which is a security risk; existing external IPs keep working, but the API server rejects new ones", list.Items[i].Namespace, list.Items[i].Name),
-		Remedy:  "use a load balancer or an Ingress instead; to allow new external IPs, set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}"}}, nil
+		Remedy: remedy.Do("use a load balancer or an Ingress instead").
+			Then("to allow new external IPs, set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}")}}, nil
 }
 
 // judgeAttachments names volumes that are attached to nodes which do not exist: their pods may start nowhere.
@@ -112,7 +112,7 @@ func judgeAttachments(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 	for _, a := range lost {
 		f := finding.Finding{Check: "volumes", Severity: finding.SeverityWarning,
 			Message: fmt.Sprintf("VolumeAttachment %s (driver %s) references the missing node %s, so the volume might fail to attach to another node", a.Name, a.Driver, a.Node),
-			Remedy:  remedy.Textf("check the driver's status: clusterctl kubectl %s -- describe volumeattachment %s", e.Cluster.Spec.Path, a.Name)}
+			Remedy:  remedy.Do("check the driver's status").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "describe", "volumeattachment", a.Name)}
 		if a.Orphaned {
 			f.Remedy = engine.Disown(e.Cluster.Spec.Path, []kube.Attachment{a})
 		}
@@ -141,10 +141,10 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		Message: fmt.Sprintf("the cluster has NetworkPolicies (%d in total, for example %s/%s); ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
 	if pods.Enforces {
 		found.Message += "they are not enforced today, and enforcing them could block traffic; an explicit choice is required"
-		found.Remedy = "to start enforcing them, set spec.network.networkPolicies: enforce; to keep the current behavior, set spec.network.networkPolicies: ignore"
+		found.Remedy = remedy.Do("to start enforcing them, set spec.network.networkPolicies: enforce").Then("to keep the current behavior, set spec.network.networkPolicies: ignore")
 	} else {
 		found.Message += fmt.Sprintf("this run would stop enforcing them, because the cluster still has an earlier default, which turns enforcement off when spec.network.kubeProxy is %q", e.Cluster.Spec.Spec.Network.KubeProxy)
-		found.Remedy = "to keep enforcing them, set spec.network.networkPolicies: enforce; to allow all traffic, set spec.network.networkPolicies: ignore"
+		found.Remedy = remedy.Do("to keep enforcing them, set spec.network.networkPolicies: enforce").Then("to allow all traffic, set spec.network.networkPolicies: ignore")
 	}
 	return []finding.Finding{found}
 }
@@ -195,7 +195,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	}
 	return []finding.Finding{{Check: "default-accounts", Severity: finding.SeverityWarning,
 		Message: "the default ServiceAccount's token will no longer be mounted automatically; new pods that use this account will lose the permissions granted by " + strings.Join(used, ", "),
-		Remedy:  "give these pods a dedicated service account, or set automountServiceAccountToken to true in their pod specs (docs/guides/hardening.md)"}}
+		Remedy:  remedy.Do("give these pods a dedicated service account, or set automountServiceAccountToken to true in their pod specs (docs/guides/hardening.md)")}}
 }
 
 // JudgeWebhooks names admission webhooks that nobody answers for. They stop a run that moves pods: these would not

@@ -38,7 +38,7 @@ func AskExternalEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
 			if err != nil {
 				found = append(found, finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityError,
 					Message: fmt.Sprintf("cannot connect to the external etcd at %s: %v", address, err),
-					Remedy:  "check that the control-plane hosts can reach etcd, and check the certificate files in spec.etcd.external"})
+					Remedy:  remedy.Do("check that the control-plane hosts can reach etcd, and check the certificate files in spec.etcd.external")})
 			} else {
 				shares = append(shares, share)
 			}
@@ -60,14 +60,14 @@ func JudgeShare(c *cluster.Model, s etcdapi.Share) *finding.Finding {
 	switch {
 	case s.Owner != uid && (s.Owner != "" || s.Keys > 0 && c.Adoption == nil):
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix %s is already used by another cluster or application (key count: %d)", prefix, s.Keys),
-			remedy.Textf("choose another spec.etcd.external.prefix; if the existing keys are no longer needed, delete them instead: etcdctl del --prefix %s/", prefix)))
+			remedy.Do("choose another spec.etcd.external.prefix").Then("if the existing keys are no longer needed, delete them instead").Run("etcdctl", "del", "--prefix", prefix+"/")))
 	case s.Around != "":
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix %s is inside %s, which belongs to another cluster", prefix, s.Around),
-			"choose a spec.etcd.external.prefix outside the prefixes of other clusters"))
+			remedy.Do("choose a spec.etcd.external.prefix outside the prefixes of other clusters")))
 	case s.Keys == 0 && (c.Running.Of("kubelet") != "" || c.Identity.EtcdPrefix != "" && s.Owner == ""):
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf(
 			"the cluster already exists, but the external etcd has no data under %s; using an empty etcd would terminate all pods", prefix),
-			"revert the endpoints and prefix in spec.etcd.external, or restore the data"))
+			remedy.Do("revert the endpoints and prefix in spec.etcd.external, or restore the data")))
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-const chooseEtcdClients remedy.Text = "if no pod is a client of etcd, set spec.host.etcdClients: controlPlane; to keep the rules, set it to cluster"
+var chooseEtcdClients = remedy.Do("if no pod is a client of etcd, set spec.host.etcdClients: controlPlane").Then("to keep the rules, set it to cluster")
 
 // wideEtcdRules names the hosts whose managed firewall still admits workers and pods to etcd.
 func wideEtcdRules(_ context.Context, in Input) []finding.Finding {
@@ -47,7 +47,7 @@ func skippedFirewalls(_ context.Context, in Input) (out []finding.Finding) {
 			continue
 		}
 		out = append(out, finding.Finding{Host: h.Name, Check: "firewall", Severity: finding.SeverityWarning, Message: message,
-			Remedy: remedy.Textf("as soon as the host is available, update it: clusterctl up %s", c.Spec.Path)})
+			Remedy: remedy.Do("as soon as the host is available, update it").Run("clusterctl", "up", c.Spec.Path)})
 	}
 	return out
 }

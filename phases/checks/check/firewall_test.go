@@ -24,7 +24,7 @@ func TestFirewallCheckWarnsAboutWideEtcdRules(t *testing.T) {
 		c.Format, c.Spec.Spec.Host.EtcdClients = release.Format{Pending: tt.pending}, tt.choice
 		c.Hosts = map[string]cluster.HostStatus{"cp-1": {Facts: &components.HostFacts{UFW: tt.ufw}}}
 		found := wideEtcdRules(t.Context(), Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c}}})
-		if (len(found) == 1) != tt.warns || tt.warns && (found[0].Remedy != advice || found[0].Severity != finding.SeverityWarning) {
+		if (len(found) == 1) != tt.warns || tt.warns && (found[0].Remedy.String() != advice || found[0].Severity != finding.SeverityWarning) {
 			t.Errorf("%+v: found %+v", tt, found)
 		}
 	}

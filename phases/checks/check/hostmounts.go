@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // dataDirs returns the directories in which a host keeps data of the cluster.
@@ -56,7 +57,7 @@ func hiddenData(ctx context.Context, in Input) ([]finding.Finding, error) {
 			if err != nil {
 				return nil, err
 			}
-			if f := hiddenDataRefusal(h.Name, point); hides && !slices.Contains(out, f) {
+			if f := hiddenDataRefusal(h.Name, point); hides && !slices.ContainsFunc(out, f.Equal) {
 				out = append(out, f)
 			}
 		}
@@ -66,7 +67,7 @@ func hiddenData(ctx context.Context, in Input) ([]finding.Finding, error) {
 
 func hiddenDataRefusal(name, point string) finding.Finding {
 	return finding.Refusal(name, "the host settings add, change or remove a mount at "+point+", which would hide the cluster's data on this running host",
-		"set up such a mount before a host joins the cluster, for example in a new pool; see docs/guides/host-settings.md")
+		remedy.Do("set up such a mount before a host joins the cluster, for example in a new pool").Then("see docs/guides/host-settings.md"))
 }
 
 func changesMount(ctx context.Context, in Input, s plan.Step, point string) (bool, error) {

@@ -61,7 +61,7 @@ func TestHostSettingsCannotMountOverData(t *testing.T) {
 			var hosts []string
 			for _, f := range found {
 				hosts = append(hosts, f.Host)
-				if !f.IsRefusal() || f.Remedy != "set up such a mount before a host joins the cluster, for example in a new pool; see docs/guides/host-settings.md" {
+				if !f.IsRefusal() || f.Remedy.String() != "set up such a mount before a host joins the cluster, for example in a new pool; see docs/guides/host-settings.md" {
 					t.Errorf("got %v", f)
 				}
 			}

@@ -17,7 +17,7 @@ func barred(c *cluster.Model, seen cluster.Snapshot) (out []finding.Finding) {
 	for _, l := range c.Departing() {
 		if away, ok := errors.AsType[*host.UnreachableError](seen.Errors[l.Host.Name]); ok {
 			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("cannot remove this host, because the SSH login to %s failed; %v", away.Addr, away.Err),
-				remedy.Textf("%s; alternatively, power off the host and run \"up\" again to remove it without cleanup", away.Remedy)))
+				remedy.Join(away.Remedy, remedy.Do("alternatively, power off the host and run \"up\" again to remove it without cleanup"))))
 		}
 	}
 	return out
@@ -29,8 +29,8 @@ func outdatedMachines(_ context.Context, in Input) []finding.Finding {
 	for _, c := range in.Provider {
 		if c.Kind == "host" && c.Verb == provision.Replace && c.Name != in.Cluster.Replace.Host {
 			out = append(out, finding.Refusal(c.Name, "the spec change requires recreating the machine (changed: "+c.Detail+")",
-				"").
-				With(remedy.ReplaceHost("revert the change, or replace the hosts one at a time", in.Cluster.Spec.Path, c.Name, "--force")))
+				nil).
+				With(remedy.ReplaceHost(remedy.Do("revert the change, or replace the hosts one at a time"), in.Cluster.Spec.Path, c.Name, "--force")))
 		}
 	}
 	return out

@@ -23,6 +23,7 @@ import (
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -97,7 +98,7 @@ func (s settingsOf) ownedPaths(recorded []string) ([]finding.Finding, error) {
 	var out []finding.Finding
 	for _, f := range s.files {
 		if slices.Contains(record.Paths, f.Path) || slices.Contains(recorded, f.Path) {
-			out = append(out, finding.Refusal(s.host.Name, f.Setting.Field+": clusterctl manages "+f.Path, ""))
+			out = append(out, finding.Refusal(s.host.Name, f.Setting.Field+": clusterctl manages "+f.Path, nil))
 		}
 	}
 	return out, err
@@ -116,7 +117,7 @@ func (s settingsOf) kernel(report observe.Report) []finding.Finding {
 			out = append(out, s.missing(step.Want, "the kernel has no module "+name, resource.KindPackage))
 		case kind == resource.KindSysctl && !step.Have.Exists:
 			f := s.missing(step.Want, "the kernel has no sysctl "+name, resource.KindModule)
-			f.Remedy = `correct the name; if only some hosts have this sysctl, set it in a file in /etc/sysctl.d, with "-" before its name`
+			f.Remedy = remedy.Do("correct the name").Then("if only some hosts have this sysctl, set it in a file in /etc/sysctl.d, with \"-\" before its name")
 			out = append(out, f)
 		case kind == resource.KindSysctl && report.Container != "" && !namespacedSysctl.MatchString(name):
 			out = append(out, s.failure(step.Want, "the host is a container, so %s would also change on the machine that runs it", name))
@@ -187,7 +188,7 @@ func (s settingsOf) problems(output string) []finding.Finding {
 		}
 		for _, step := range s.steps {
 			if f, ok := s.problem(step, fields[0], fields[1], fields[2]); ok {
-				if !slices.Contains(out, f) {
+				if !slices.ContainsFunc(out, f.Equal) {
 					out = append(out, f)
 				}
 				break

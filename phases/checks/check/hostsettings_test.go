@@ -78,7 +78,7 @@ func TestHostSettingsThatAKernelLacks(t *testing.T) {
 
 func TestAMissingSysctlHasARemedy(t *testing.T) {
 	const want = `correct the name; if only some hosts have this sysctl, set it in a file in /etc/sysctl.d, with "-" before its name`
-	if found := newSettings(t, `sysctls: {vm.typo: 1}`, nil).kernel(observe.Report{}); len(found) != 1 || found[0].Remedy != want {
+	if found := newSettings(t, `sysctls: {vm.typo: 1}`, nil).kernel(observe.Report{}); len(found) != 1 || found[0].Remedy.String() != want {
 		t.Errorf("findings: %v", found)
 	}
 }

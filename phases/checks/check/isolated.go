@@ -39,7 +39,7 @@ func isolatedHosts(_ context.Context, in Input) (out []finding.Finding) {
 	for _, h := range AwaitedIsolated(in) {
 		out = append(out, finding.Finding{Check: "isolated", Host: h.Name, Severity: finding.SeverityError,
 			Message: in.Cluster.Hosts[h.Name].Evidence.Error() + ", so a run with changes would fail halfway",
-			Remedy:  remedy.Text("repair the host's network, or remove the host from the spec")})
+			Remedy:  remedy.Do("repair the host's network, or remove the host from the spec")})
 	}
 	return out
 }

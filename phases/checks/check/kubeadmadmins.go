@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -49,5 +50,5 @@ func claimableAdmins(ctx context.Context, in Input) []finding.Finding {
 	}
 	return []finding.Finding{{Check: kubeadmAdminsCheck, Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("a token of %s may be able to claim the group %s, which has a ClusterRoleBinding from kubeadm", strings.Join(urls, " or "), kubeadmAdmins),
-		Remedy:  "add the expression user.groups.all(g, !g.startsWith('kubeadm:')) to the issuer's userValidationRules, or delete the binding if no kubeconfig needs it"}}
+		Remedy:  remedy.Do("add the expression user.groups.all(g, !g.startsWith('kubeadm:')) to the issuer's userValidationRules, or delete the binding if no kubeconfig needs it")}}
 }

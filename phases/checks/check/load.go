@@ -98,17 +98,17 @@ func controlPlaneLoad(ctx context.Context, in Input) (out []finding.Finding) {
 		}
 		if !sized && load.sum(databaseMetric) > 0.8*float64(in.Cluster.Spec.EtcdQuota()) {
 			sized, out = true, append(out, loadFinding("", "etcd is almost full; the largest resources are "+largestResources(load),
-				"delete the objects that are not needed; if these resources are much smaller than the database, defragment etcd"))
+				remedy.Do("delete the objects that are not needed").Then("if these resources are much smaller than the database, defragment etcd")))
 		}
 		if clients := busiestClients(ctx, api, load); clients != "" {
 			out = append(out, loadFinding(h.Name, "the API server delays or rejects requests; the busiest clients are "+clients+"; the largest resources are "+largestResources(load),
-				"slow down or stop these clients, or give them their own FlowSchema"))
+				remedy.Do("slow down or stop these clients, or give them their own FlowSchema")))
 		}
 	}
 	return out
 }
 
-func loadFinding(host, message string, do remedy.Text) finding.Finding {
+func loadFinding(host, message string, do remedy.Steps) finding.Finding {
 	return finding.Finding{Host: host, Check: "control-plane-load", Severity: finding.SeverityWarning, Message: message, Remedy: do, Scope: finding.Scope{Layer: finding.Disk}}
 }
 

@@ -11,6 +11,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -21,7 +22,7 @@ func loadBalancer(ctx context.Context, in Input) ([]finding.Finding, error) {
 	s := in.Cluster.Spec
 	var out []finding.Finding
 	if in.Cluster.Facts[resource.Key{Kind: resource.KindManifest, Name: "CustomResourceDefinition.apiextensions.k8s.io//ipaddresspools.metallb.io"}].Foreign {
-		out = append(out, finding.Refusal(s.Path, "spec.addons.loadBalancer: another tool has installed MetalLB", "uninstall MetalLB and its CRDs, or remove spec.addons.loadBalancer"))
+		out = append(out, finding.Refusal(s.Path, "spec.addons.loadBalancer: another tool has installed MetalLB", remedy.Do("uninstall MetalLB and its CRDs, or remove spec.addons.loadBalancer")))
 	}
 	reserved, subnets := hostAddresses(in)
 	routers, err := gateways(ctx, in)
@@ -34,7 +35,7 @@ func loadBalancer(ctx context.Context, in Input) ([]finding.Finding, error) {
 		entry := fmt.Sprintf("spec.addons.loadBalancer.addresses[%d]: %s", i, s.Spec.Addons.LoadBalancer.Addresses[i])
 		onLink := slices.ContainsFunc(subnets, func(p netip.Prefix) bool { return p.Contains(pool.First) && p.Contains(pool.Last) })
 		if j := slices.IndexFunc(addresses, pool.Assigns); j >= 0 {
-			out = append(out, finding.Refusal(s.Path, fmt.Sprintf("%s contains %s, which is %s", entry, addresses[j], reserved[addresses[j]]), ""))
+			out = append(out, finding.Refusal(s.Path, fmt.Sprintf("%s contains %s, which is %s", entry, addresses[j], reserved[addresses[j]]), nil))
 		} else if allSeen && !onLink {
 			out = append(out, finding.Finding{Check: "load-balancer", Severity: finding.SeverityWarning,
 				Message: entry + " is outside the hosts' subnets, so clients need a route to it"})

@@ -73,17 +73,17 @@ var errNoSigningKeys = errors.New("the issuer publishes no signing keys")
 // wrongService is a response from a different service than the configured one.
 type wrongService struct{ error }
 
-func loginRemedy(err error, from, specPath string) remedy.Text {
+func loginRemedy(err error, from, specPath string) remedy.Steps {
 	if errors.Is(err, errNoAuthorities) {
-		return "install the ca-certificates package on the host, then run there as root: systemctl restart kube-apiserver"
+		return remedy.Do("install the ca-certificates package on the host, then run there as root").Run("systemctl", "restart", "kube-apiserver")
 	}
 	if errors.Is(err, errNoSigningKeys) {
-		return "configure a signing key in your identity provider"
+		return remedy.Do("configure a signing key in your identity provider")
 	}
 	if _, wrong := errors.AsType[wrongService](err); wrong {
-		return remedy.Textf("make sure that %s has the correct URL, then run: clusterctl up %s", from, specPath)
+		return remedy.Do("make sure that %s has the correct URL, then run", from).Run("clusterctl", "up", specPath)
 	}
-	return remedy.Textf("check that the host can reach the service, or correct %s and run: clusterctl up %s", from, specPath)
+	return remedy.Do("check that the host can reach the service, or correct %s and run", from).Run("clusterctl", "up", specPath)
 }
 
 // hasOwnProxy reports whether somebody has given the API server a web proxy (docs/guides/networking.md).

@@ -110,7 +110,7 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 				"no keys":        "configure a signing key in your identity provider",
 				"a page":         "check that the host can reach the service, or correct hook and run: clusterctl up spec.yaml",
 			}[name]
-			if ok && len(found) > 0 && string(found[0].Remedy) != do {
+			if ok && len(found) > 0 && found[0].Remedy.String() != do {
 				t.Errorf("advice %q, want %q", found[0].Remedy, do)
 			}
 		})

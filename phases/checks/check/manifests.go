@@ -30,9 +30,10 @@ func rejectedBuiltIns(in Input) (out []finding.Finding) {
 		f := finding.Finding{Check: "manifests", Severity: finding.SeverityError, Message: m.Describe() + ": " + s.Have.Detail}
 		switch {
 		case m.Key().Name == "Service/kube-system/kube-dns" && s.Have.Cause != resource.Denied && s.Have.Cause != resource.Dependent && restartsKubelet(in):
-			f.Remedy = "set spec.addons.dns.address to the cluster IP of the Service; to move cluster DNS to a free address, delete the Service, and recreate all pods after the run"
+			f.Remedy = remedy.Do("set spec.addons.dns.address to the cluster IP of the Service").
+				Then("to move cluster DNS to a free address, delete the Service, and recreate all pods after the run")
 		case startsAdoptionStep(in):
-			f.Remedy = "exempt the object from the rule that rejects it, or remove the object that conflicts with it"
+			f.Remedy = remedy.Do("exempt the object from the rule that rejects it, or remove the object that conflicts with it")
 		default:
 			continue
 		}
@@ -66,14 +67,14 @@ func rejections(planned []engine.Planned, specPath string) []finding.Finding {
 					continue
 				}
 				f := finding.Finding{Check: "manifests", Severity: finding.SeverityError, Message: m.Describe() + ": " + s.Have.Detail,
-					Remedy: remedy.Text(remedy.FillSpec(string(s.Have.Remedy), specPath))}
+					Remedy: s.Have.Remedy().ForSpec(specPath)}
 				if m.Helm {
 					f.Message = "Helm release " + kube.ReleaseOf(m.Object) + ": " + f.Message
 				}
 				if slices.Contains(release.Provisional, m.Key().Name) || before.mayResolve(m, s.Have.Cause) {
 					f.Severity = finding.SeverityWarning
-					if f.Remedy != "" {
-						f.Remedy = remedy.Textf("if the earlier steps of this run do not resolve this, %s", f.Remedy)
+					if len(f.Remedy) > 0 {
+						f.Remedy = f.Remedy.After("if the earlier steps of this run do not resolve this, ")
 					}
 					before.add(s)
 				}

@@ -9,6 +9,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 func TestRejectedManifestBlocksOnlyIfNoEarlierStepCanHelp(t *testing.T) {
@@ -23,7 +24,7 @@ func TestRejectedManifestBlocksOnlyIfNoEarlierStepCanHelp(t *testing.T) {
 	typo, deployment := step("apps/v1", "Deploymnt", rejected), step("apps/v1", "Deployment", resource.Fact{})
 	restart := plan.Step{Verb: plan.Restart, Want: resource.Unit{Host: "cp-1", Name: "kube-apiserver.service"}}
 	with := func(s plan.Step, cause resource.Cause) plan.Step {
-		s.Have = resource.Fact{Rejected: true, Detail: "invalid", Cause: cause, Remedy: "clusterctl kubectl SPEC"}
+		s.Have = resource.Fact{Rejected: true, Detail: "invalid", Cause: cause, Advice: new(remedy.Do("clusterctl kubectl SPEC"))}
 		return s
 	}
 	ofChart := func(s plan.Step) plan.Step {
@@ -84,7 +85,7 @@ func TestRejectedManifestBlocksOnlyIfNoEarlierStepCanHelp(t *testing.T) {
 		if c.severity == finding.SeverityWarning {
 			want = "if the earlier steps of this run do not resolve this, " + want
 		}
-		if got := string(found[0].Remedy); got != want && c.message != message {
+		if got := found[0].Remedy.String(); got != want && c.message != message {
 			t.Errorf("%s: remedy %q, want %q", name, got, want)
 		}
 	}

@@ -47,16 +47,16 @@ func podMTU(_ context.Context, in Input) ([]finding.Finding, error) {
 		switch {
 		case device.MTU == 0:
 		case network.MTU > most:
-			out = append(out, finding.Refusal(h.Name, fmt.Sprintf("spec.network.mtu must be at most %d, but is %d; %s", most, network.MTU, cause), ""))
+			out = append(out, finding.Refusal(h.Name, fmt.Sprintf("spec.network.mtu must be at most %d, but is %d; %s", most, network.MTU, cause), nil))
 		case network.MTU > 0:
 		case !in.Cluster.Format.Lacks(release.IPv6MTU):
 			if most < minIPv6MTU {
-				out = append(out, finding.Refusal(h.Name, fmt.Sprintf("pods would get MTU %d, but IPv6 needs at least %d; %s", most, minIPv6MTU, cause), ""))
+				out = append(out, finding.Refusal(h.Name, fmt.Sprintf("pods would get MTU %d, but IPv6 needs at least %d; %s", most, minIPv6MTU, cause), nil))
 			}
 		default:
 			out = append(out, finding.Finding{Check: "pod-network", Severity: finding.SeverityWarning, Host: h.Name,
 				Message: fmt.Sprintf("pods have MTU %d, so their largest packets do not fit the tunnel; %s", device.MTU-flannel.Overhead, cause),
-				Remedy:  remedy.Textf("set spec.network.mtu: %d, run up, and then reboot the nodes", most)})
+				Remedy:  remedy.Do("set spec.network.mtu: %d, run up, and then reboot the nodes", most)})
 		}
 	}
 	return out, nil
@@ -89,5 +89,5 @@ func JudgeMTUs(c *cluster.Model, mtuOf func(inventory.Host) int) []finding.Findi
 	least, most := sizes[0], sizes[len(sizes)-1]
 	return []finding.Finding{{Check: "equal-mtu", Severity: finding.SeverityWarning, Scope: finding.Scope{Layer: finding.Network},
 		Message: fmt.Sprintf("the MTU is %d on %s, but %d on %s, so large packets between their pods are lost", least, prose.Few(nodes[least]), most, prose.Few(nodes[most])),
-		Remedy:  remedy.Textf("give all hosts the same MTU, or set spec.network.mtu: %d and run up; then reboot the nodes", least-flannel.OverheadOf(network))}}
+		Remedy:  remedy.Do("give all hosts the same MTU, or set spec.network.mtu: %d and run up", least-flannel.OverheadOf(network)).Then("then reboot the nodes")}}
 }

@@ -39,7 +39,7 @@ func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []find
 	return []finding.Finding{{Check: "outside-names", Severity: finding.SeverityWarning,
 		Scope:   finding.Scope{Layer: finding.Addons, Symptom: true, Namespace: coredns.Namespace},
 		Message: "cluster DNS cannot resolve external names (tested over TCP): " + err.Error(),
-		Remedy:  remedy.Textf("set spec.network.upstreamDNS to working name servers, then run: clusterctl up %s", c.Path)}}
+		Remedy:  remedy.Do("set spec.network.upstreamDNS to working name servers, then run").Run("clusterctl", "up", c.Path)}}
 }
 
 // resolvesServices reports whether cluster DNS works at all. If it does not, its upstream servers are not the cause, and

@@ -23,7 +23,7 @@ import (
 // Ownership is the check that protects what has one of clusterctl's names, but belongs to someone else.
 const Ownership = "ownership"
 
-const replaceAnyway remedy.Text = "to let clusterctl replace it, add \"ownership\" to spec.host.ignorePreflight"
+var replaceAnyway = remedy.Do("to let clusterctl replace it, add \"ownership\" to spec.host.ignorePreflight")
 
 func ownership(ctx context.Context, in Input) ([]finding.Finding, error) {
 	objects, err := foreignObjects(ctx, in)
@@ -67,16 +67,16 @@ func foreignFiles(in Input) (out []finding.Finding) {
 		}
 	}
 	for _, h := range in.Cluster.Inventory.Hosts {
-		report := func(names []string, severity finding.Severity, message string, do remedy.Text) {
+		report := func(names []string, severity finding.Severity, message string, do remedy.Steps) {
 			if len(names) > 0 {
 				out = append(out, finding.Finding{Host: h.Name, Check: "ownership", Severity: severity, Message: message + ": " + strings.Join(names, ", "), Remedy: do})
 			}
 		}
 		report(units[h.Name], finding.SeverityError, "the run would replace units that clusterctl did not install",
-			remedy.Textf("disable each unit, rename its file, and enable it under the new name; %s", replaceAnyway))
+			remedy.Join(remedy.Do("disable each unit, rename its file, and enable it under the new name"), replaceAnyway))
 		report(files[h.Name], finding.SeverityError, "the run would replace files that clusterctl did not install",
-			remedy.Textf("move each file, and update what uses it; %s", replaceAnyway))
-		report(tools[h.Name], finding.SeverityWarning, "clusterctl installs its own version of these files, and keeps yours in "+resource.ForeignDir, "")
+			remedy.Join(remedy.Do("move each file, and update what uses it"), replaceAnyway))
+		report(tools[h.Name], finding.SeverityWarning, "clusterctl installs its own version of these files, and keeps yours in "+resource.ForeignDir, nil)
 	}
 	return out
 }
@@ -90,7 +90,7 @@ func foreignObjects(ctx context.Context, in Input) (out []finding.Finding, err e
 	for _, name := range taken {
 		out = append(out, finding.Finding{Check: Ownership, Severity: finding.SeverityWarning,
 			Message: fmt.Sprintf("Service kube-system/%s stays unchanged, because clusterctl did not create it", name),
-			Remedy:  "if it selects the component's pods, delete it, so that the next run creates one with the addresses of the hosts"})
+			Remedy:  remedy.Do("if it selects the component's pods, delete it, so that the next run creates one with the addresses of the hosts")})
 	}
 	applied := sync.OnceValues(func() ([]string, error) { return in.Kube.Applied(ctx) })
 	for s := range engine.Each(in.Planned) {
@@ -104,7 +104,7 @@ func foreignObjects(ctx context.Context, in Input) (out []finding.Finding, err e
 		}
 		if !slices.Contains(names, m.Key().Name) {
 			out = append(out, finding.Finding{Check: Ownership, Severity: finding.SeverityError, Message: "the run would change " + m.Title() + ", which clusterctl did not create",
-				Remedy: remedy.Textf("delete the object, or turn off the add-on that needs its name; %s", replaceAnyway)})
+				Remedy: remedy.Join(remedy.Do("delete the object, or turn off the add-on that needs its name"), replaceAnyway)})
 		}
 	}
 	return out, nil

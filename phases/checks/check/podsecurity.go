@@ -72,8 +72,7 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 	slices.Sort(namespaces)
 	found := finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("existing pods (%d in total) violate the Pod Security level %q (spec.kubernetes.podSecurity) and would be rejected if recreated; one example is %s", len(namespaces), wanted, first),
-		Remedy: remedy.Textf("make the pods compliant, or relax the Pod Security level of their namespaces: clusterctl kubectl %s -- label namespace %s %s=%s",
-			e.Cluster.Spec.Path, slices.Compact(namespaces), api.EnforceLevelLabel, complies)}
+		Remedy:  remedy.Do("make the pods compliant, or relax the Pod Security level of their namespaces").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "label", "namespace").Args(slices.Compact(namespaces)...).Args(fmt.Sprintf("%s=%s", api.EnforceLevelLabel, complies))}
 	if ends {
 		found.Severity = finding.SeverityError
 		found.Message += "; the planned node drains would evict these pods"

@@ -68,7 +68,7 @@ func TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo(t *testing.T) {
 		if len(found) == 0 && c.remedy == "" {
 			continue
 		}
-		if len(found) != 1 || !strings.Contains(found[0].Message, "shop/deny") || string(found[0].Remedy) != c.remedy {
+		if len(found) != 1 || !strings.Contains(found[0].Message, "shop/deny") || found[0].Remedy.String() != c.remedy {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}
@@ -86,7 +86,7 @@ func TestPodsThatWouldLoseTheirTokenAreNamed(t *testing.T) {
 	for digest, loses := range map[string]bool{"with a token": true, accounts[0].Digest(): false} {
 		found := NewlyTokenless(t.Context(), e, resource.Facts{accounts[0].Key(): {Exists: true, Digest: digest}})
 		if len(found) > 0 != loses || loses && (!strings.Contains(found[0].Message, "RoleBinding shop/ask") ||
-			!strings.Contains(string(found[0].Remedy), "give these pods a dedicated service account, or set automountServiceAccountToken to true")) {
+			!strings.Contains(found[0].Remedy.String(), "give these pods a dedicated service account, or set automountServiceAccountToken to true")) {
 			t.Errorf("the account is %s: %v", digest, found)
 		}
 	}
@@ -94,7 +94,7 @@ func TestPodsThatWouldLoseTheirTokenAreNamed(t *testing.T) {
 
 func TestPoliciesThatNobodyEnforcesAreNamed(t *testing.T) {
 	found, err := judgePolicies(t.Context(), withPolicy(spec.Network{CNI: "flannel", KubeProxy: "nftables", NetworkPolicies: "ignore"}))
-	if err != nil || len(found) != 1 || !strings.Contains(string(found[0].Remedy), "set spec.network.networkPolicies: enforce, or install a policy controller") {
+	if err != nil || len(found) != 1 || !strings.Contains(found[0].Remedy.String(), "set spec.network.networkPolicies: enforce, or install a policy controller") {
 		t.Errorf("%v, error %v", found, err)
 	}
 }
@@ -105,7 +105,7 @@ func TestServicesWithExternalIPsAreNamed(t *testing.T) {
 	web := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"}, Spec: corev1.ServiceSpec{ExternalIPs: []string{"192.0.2.7"}}}
 	e.Kube = &kube.Client{Interface: fake.NewClientset(web)}
 	found, err := judgeExternalIPs(t.Context(), e)
-	if err != nil || len(found) != 1 || !strings.Contains(found[0].Message, "shop/web") || !strings.Contains(string(found[0].Remedy),
+	if err != nil || len(found) != 1 || !strings.Contains(found[0].Message, "shop/web") || !strings.Contains(found[0].Remedy.String(),
 		"use a load balancer or an Ingress instead; to allow new external IPs, set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}") {
 		t.Errorf("%v, error %v", found, err)
 	}
@@ -131,7 +131,7 @@ func TestVolumesOfNodesThatAreGoneAreNamed(t *testing.T) {
 		e := withPolicy(spec.Network{})
 		e.Kube = &kube.Client{Interface: fake.NewClientset(volume, c.there)}
 		found, err := judgeAttachments(t.Context(), e)
-		if err != nil || (len(found) == 1) != (c.advice != "") || len(found) == 1 && !strings.HasPrefix(string(found[0].Remedy), c.advice) {
+		if err != nil || (len(found) == 1) != (c.advice != "") || len(found) == 1 && !strings.HasPrefix(found[0].Remedy.String(), c.advice) {
 			t.Errorf("%s: %+v, error %v", name, found, err)
 		}
 	}
@@ -145,7 +145,7 @@ func TestAShopThatIsOutOfOrderIsNamed(t *testing.T) {
 	}
 	e.Cluster.Addons = []addon.Addon{{Title: "shop", Objects: []resource.Resource{shop}, Own: true}}
 	found := JudgeAddons(t.Context(), e)
-	if len(found) != 1 || !strings.Contains(found[0].Message, "add-on shop") || !strings.Contains(string(found[0].Remedy), "find out why: clusterctl doctor dev.yaml --for deployment/shop/web") {
+	if len(found) != 1 || !strings.Contains(found[0].Message, "add-on shop") || !strings.Contains(found[0].Remedy.String(), "find out why: clusterctl doctor dev.yaml --for deployment/shop/web") {
 		t.Errorf("%v", found)
 	}
 }
@@ -186,7 +186,7 @@ func TestARoleThatDoesNotExistIsSaid(t *testing.T) {
 	e.Cluster.Spec.Spec.Access = []spec.Access{{Role: "view"}, {Role: "veiw"}}
 	e.Kube = &kube.Client{Interface: fake.NewClientset(&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "view"}})}
 	got := JudgeRoles(t.Context(), e)
-	if len(got) != 1 || got[0].Message != "spec.access references the role veiw, which does not exist" || got[0].Remedy != "list the available roles: clusterctl kubectl dev.yaml -- get clusterroles" {
+	if len(got) != 1 || got[0].Message != "spec.access references the role veiw, which does not exist" || got[0].Remedy.String() != "list the available roles: clusterctl kubectl dev.yaml -- get clusterroles" {
 		t.Errorf("findings %+v", got)
 	}
 }
@@ -229,7 +229,7 @@ func TestPodsThatTheAPIWouldNotTakeAgainAreNamed(t *testing.T) {
 			continue
 		}
 		if len(found) != 1 || found[0].Severity != c.severity || !strings.Contains(found[0].Message, "shop/web: ") ||
-			string(found[0].Remedy) != "make the pods compliant, or relax the Pod Security level of their namespaces: "+c.remedy {
+			found[0].Remedy.String() != "make the pods compliant, or relax the Pod Security level of their namespaces: "+c.remedy {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

@@ -22,7 +22,7 @@ func foreignProviderIDs(_ context.Context, in Input) (out []finding.Finding) {
 		if host, ours := strings.CutPrefix(n.Spec.ProviderID, "clusterctl://"); ours && host != n.Name {
 			out = append(out, finding.Finding{Check: providerIDCheck, Severity: finding.SeverityWarning,
 				Message: fmt.Sprintf("node %s has the provider ID of another host, %q, so it can get that host's labels and pods", n.Name, n.Spec.ProviderID),
-				Remedy:  remedy.Text("check whether the host is compromised; then drain and delete its Node, and apply the spec so that it registers again")})
+				Remedy:  remedy.Do("check whether the host is compromised").Then("then drain and delete its Node, and apply the spec so that it registers again")})
 		}
 	}
 	return out

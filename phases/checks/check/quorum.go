@@ -27,9 +27,9 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	}
 	if c.Etcd.Condition == cluster.EtcdUnknown {
 		return []finding.Finding{{Check: "etcd-members", Severity: finding.SeverityError, Message: "cannot determine whether etcd has a quorum: most etcd hosts are unreachable",
-			Scope: finding.SymptomOf(finding.Etcd), Remedy: remedy.Textf("check the SSH connections first; if the hosts are lost, restore a backup: %s", c.RestoreNewest())}}
+			Scope: finding.SymptomOf(finding.Etcd), Remedy: remedy.Do("check the SSH connections first").Then("if the hosts are lost, restore a backup").Run(c.RestoreNewest()...)}}
 	}
-	do := remedy.Textf("fix the cause and run: clusterctl up %s; if too many members are lost, restore the newest data: %s", c.Spec.Path, c.RestoreNewest())
+	do := remedy.Do("fix the cause and run").Run("clusterctl", "up", c.Spec.Path).Then("if too many members are lost, restore the newest data").Run(c.RestoreNewest()...)
 	ctx, cancel := timescale.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	var stopped, running []finding.Finding
@@ -42,10 +42,10 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 			f.Message += "the host is unreachable"
 		case c.Etcd.Condition == cluster.EtcdExpired:
 			f.Message = "etcd has no quorum because its certificates have expired, so the Kubernetes API is unavailable"
-			f = f.With(remedy.Run(remedy.RecoverCerts, "to renew the certificates, run", remedy.Clusterctl("certs recover", c.Spec.Path)))
+			f = f.With(remedy.Run(remedy.RecoverCerts, remedy.Do("to renew the certificates, run"), remedy.Clusterctl("certs recover", c.Spec.Path)))
 		case unit.Active:
 			f.Message += "etcd is running on this host, but cannot serve requests"
-			f.Remedy = remedy.Textf("to find the cause, read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50; %s", c.Spec.Path, h.Name, do)
+			f.Remedy = remedy.Join(remedy.Do("to find the cause, read the etcd log").Run("clusterctl", "ssh", c.Spec.Path, h.Name, "--root", "--", "journalctl", "--unit", "etcd", "--lines", "50"), do)
 			f.Scope = finding.Scope{Layer: finding.Etcd, Symptom: true, Peer: finding.AnyControlPlane}
 			running = append(running, f)
 			continue

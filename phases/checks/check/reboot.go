@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // rebootIdentities checks that the hosts of a rolling reboot belong to the cluster.
@@ -32,5 +33,5 @@ func wrongMachine(name, address string, owner observe.Owner, successor string) f
 		why = "identifies itself as " + successor
 	}
 	return finding.Refusal(name, fmt.Sprintf("cannot reboot this host, because the machine at %s %s", address, why),
-		"check whether the address was reassigned or the machine was reinstalled")
+		remedy.Do("check whether the address was reassigned or the machine was reinstalled"))
 }

@@ -26,7 +26,7 @@ func UnsafeRecipients(c *spec.Cluster, dir *state.Dir) ([]finding.Finding, error
 	wanted := c.Spec.State.AgeRecipients
 	if hasKey(wanted, spec.SampleRecipient) && !slices.ContainsFunc(wanted, spec.IsOwnRecipient) && change.Changes() {
 		return []finding.Finding{finding.Refusal(c.Path, "spec.state.ageRecipients has only a sample key, so you could not decrypt the cluster's keys again",
-			"replace it with a public key from age-keygen (docs/guides/state.md)")}, nil
+			remedy.Do("replace it with a public key from age-keygen (docs/guides/state.md)"))}, nil
 	}
 	return nil, nil
 }
@@ -41,17 +41,20 @@ func Recipients(c *spec.Cluster, dir *state.Dir, unattended bool) ([]finding.Fin
 	if err != nil {
 		return nil, err
 	}
-	warn := func(message string, do remedy.Text) {
+	warn := func(message string, do remedy.Steps) {
 		out = append(out, finding.Finding{Check: recipientsCheck, Severity: finding.SeverityWarning, Message: message, Remedy: do})
 	}
 	if hasKey(change.Stored, spec.PublishedRecipient) {
 		warn("the cluster's keys are encrypted for a test key whose private key is published (it ends in Z6isGN), so anyone with a copy of the state or a backup can decrypt it",
-			remedy.Textf("remove that key from spec.state.ageRecipients; then replace the cluster's keys: clusterctl certs revoke %[1]s --leaked state; then take a new backup: clusterctl etcd backup %[1]s; then delete the older backups, and change the credentials in your Secrets", c.Path))
+			remedy.Do("remove that key from spec.state.ageRecipients").
+				Then("then replace the cluster's keys").Run("clusterctl", "certs", "revoke", c.Path, "--leaked", "state").
+				Then("then take a new backup").Run("clusterctl", "etcd", "backup", c.Path).
+				Then("then delete the older backups, and change the credentials in your Secrets"))
 	}
 	if hasKey(c.Spec.State.AgeRecipients, spec.SampleRecipient) {
-		warn("spec.state.ageRecipients has the sample key of age's documentation, whose private key you do not have", "remove that key from spec.state.ageRecipients")
+		warn("spec.state.ageRecipients has the sample key of age's documentation, whose private key you do not have", remedy.Do("remove that key from spec.state.ageRecipients"))
 	}
-	const allow = "restore spec.state.ageRecipients, or set spec.state.unencrypted: true"
+	var allow = remedy.Do("restore spec.state.ageRecipients, or set spec.state.unencrypted: true")
 	switch {
 	case change.Decrypts && c.Spec.State.Unencrypted:
 	case change.Decrypts && (unattended || c.Spec.State.S3 != nil):
@@ -61,10 +64,10 @@ func Recipients(c *spec.Cluster, dir *state.Dir, unattended bool) ([]finding.Fin
 	case !change.Changes() || dir.Sealed.CanDecrypt():
 	case len(change.Removed) > 0:
 		warn("your private key matches none of the new recipients, so you cannot decrypt the cluster's keys with it after this run, and they will have to review and sign the state",
-			remedy.Textf("check spec.state.ageRecipients for typos; to undo the change later, use the copy in %s (docs/guides/state.md)", dir.PreviousKeys()))
+			remedy.Do("check spec.state.ageRecipients for typos").Then("to undo the change later, use the copy in %s (docs/guides/state.md)", dir.PreviousKeys()))
 	default:
 		warn("cannot confirm that you can decrypt the cluster's keys after this run, because no private key matches spec.state.ageRecipients; the recipients will have to review and sign the state",
-			"set CLUSTERCTL_AGE_IDENTITY to one of the private keys")
+			remedy.Do("set CLUSTERCTL_AGE_IDENTITY to one of the private keys"))
 	}
 	return out, nil
 }

@@ -50,7 +50,7 @@ func invalidSettings(_ context.Context, in Input) []finding.Finding {
 	if in.SpecError == nil {
 		return nil
 	}
-	return []finding.Finding{finding.Refusal(in.Cluster.Spec.Path, in.SpecError.Error(), "")}
+	return []finding.Finding{finding.Refusal(in.Cluster.Spec.Path, in.SpecError.Error(), nil)}
 }
 
 // defaultRBAC names the cause of the permission errors that follow the deletion of a default role or binding.
@@ -59,5 +59,5 @@ func defaultRBAC(_ context.Context, in Input) []finding.Finding {
 		return nil
 	}
 	f := finding.Finding{Check: "api", Severity: finding.SeverityError, Message: "the default " + in.Observed.MissingRBAC + " is missing"}
-	return []finding.Finding{f.With(remedy.Up("restart an API server, which recreates the default roles and bindings", in.Cluster.Spec.Path))}
+	return []finding.Finding{f.With(remedy.Up(remedy.Do("restart an API server, which recreates the default roles and bindings"), in.Cluster.Spec.Path))}
 }

@@ -17,7 +17,7 @@ func TestMachinesThatTheSpecWantsOtherwiseAreReplacedOneByOne(t *testing.T) {
 	if len(refused) != 1 {
 		t.Fatalf("refused %+v", refused)
 	}
-	if got := refused[0].Remedy; got != "revert the change, or replace the hosts one at a time: clusterctl replace dev.yaml dev-cp-1 --force" {
+	if got := refused[0].Remedy; got.String() != "revert the change, or replace the hosts one at a time: clusterctl replace dev.yaml dev-cp-1 --force" {
 		t.Errorf("remedy %q", got)
 	}
 }
@@ -25,7 +25,7 @@ func TestMachinesThatTheSpecWantsOtherwiseAreReplacedOneByOne(t *testing.T) {
 func TestAnEtcdOfOneMemberIsNamed(t *testing.T) {
 	e := withPolicy(spec.Network{})
 	found := singleMember(t.Context(), e)
-	if len(found) != 1 || found[0].Message != "etcd has 1 member and no fault tolerance" || found[0].Remedy != "run etcd on three hosts for high availability (docs/guides/scaling.md)" {
+	if len(found) != 1 || found[0].Message != "etcd has 1 member and no fault tolerance" || found[0].Remedy.String() != "run etcd on three hosts for high availability (docs/guides/scaling.md)" {
 		t.Errorf("found %+v", found)
 	}
 	e.Cluster.Inventory.Hosts = slices.Repeat(e.Cluster.Inventory.Hosts, 3)

@@ -6,6 +6,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/kubernetes"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // reservations advises an older cluster whose pods may use all CPU and memory of a node.
@@ -15,5 +16,5 @@ func reservations(_ context.Context, in Input) []finding.Finding {
 	}
 	return []finding.Finding{{Check: "reserved", Severity: finding.SeverityWarning,
 		Message: "the kubelets reserve no CPU or memory, so pods can starve etcd, the API server and the system",
-		Remedy:  `add kube-reserved: "cpu=300m,memory=1Gi" to spec.kubernetes.kubeletArgs, if the nodes can spare that much CPU and memory`}}
+		Remedy:  remedy.Do("add kube-reserved: \"cpu=300m,memory=1Gi\" to spec.kubernetes.kubeletArgs, if the nodes can spare that much CPU and memory")}}
 }

@@ -14,7 +14,7 @@ import (
 func TestOnlyOlderClustersAreAdvisedToReserve(t *testing.T) {
 	c := &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}, Format: release.Format{Kept: release.Reservations}}}
 	in := Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c}}}
-	if got := reservations(t.Context(), in); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if the nodes can spare that much CPU and memory") {
+	if got := reservations(t.Context(), in); len(got) != 1 || !strings.Contains(got[0].Remedy.String(), "if the nodes can spare that much CPU and memory") {
 		t.Errorf("older cluster: %v", got)
 	}
 	c.Spec.Spec.Kubernetes.KubeletArgs = map[string]string{"kube-reserved": "cpu=300m,memory=1Gi"}

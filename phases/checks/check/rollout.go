@@ -29,7 +29,7 @@ func invalidExpressions(s *spec.Cluster) []finding.Finding {
 			continue
 		}
 		if _, err := disruption.Compile(c.Expression); err != nil {
-			out = append(out, finding.Refusal(s.Path, fmt.Sprintf("%s.expression: %v", checkPath(i), err), "see the CEL reference: https://kubernetes.io/docs/reference/using-api/cel"))
+			out = append(out, finding.Refusal(s.Path, fmt.Sprintf("%s.expression: %v", checkPath(i), err), remedy.Do("see the CEL reference: https://kubernetes.io/docs/reference/using-api/cel")))
 		}
 	}
 	return out
@@ -71,7 +71,7 @@ func rolloutChecks(ctx context.Context, in Input) []finding.Finding {
 		return invalid
 	}
 	var out []finding.Finding
-	add := func(needed bool, message string, do remedy.Text) {
+	add := func(needed bool, message string, do remedy.Steps) {
 		f := finding.Finding{Check: "rollout-checks", Severity: finding.SeverityWarning, Message: message, Remedy: do}
 		if needed {
 			f.Severity = finding.SeverityError
@@ -81,7 +81,7 @@ func rolloutChecks(ctx context.Context, in Input) []finding.Finding {
 	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
 	defer cancel()
 	for i, c := range s.Spec.UpgradePolicy.Checks {
-		skip := remedy.Textf("correct the check; to continue without it, add --skip-check %s", c.Name)
+		skip := remedy.Do("correct the check").Then("to continue without it, add --skip-check %s", c.Name)
 		switch {
 		case slices.Contains(in.SkipChecks, c.Name):
 		case c.Objects == nil:
@@ -93,9 +93,9 @@ func rolloutChecks(ctx context.Context, in Input) []finding.Finding {
 			case errors.Is(err, kube.ErrUnknownKind), errors.Is(err, disruption.ErrNoMatch):
 				add(disruptsNodes(in), fmt.Sprintf("%s.objects: %v", checkPath(i), err), skip)
 			case errors.As(err, new(disruption.ExpressionError)): // A field may be absent only for now.
-				add(false, fmt.Sprintf("%s.expression: %v", checkPath(i), err), "correct the expression, because a rollout waits until it is true")
+				add(false, fmt.Sprintf("%s.expression: %v", checkPath(i), err), remedy.Do("correct the expression, because a rollout waits until it is true"))
 			case err != nil && disruptsNodes(in):
-				add(false, fmt.Sprintf("%s: check %s does not hold now, so the rollout will wait for it: %v", checkPath(i), c.Name, err), "")
+				add(false, fmt.Sprintf("%s: check %s does not hold now, so the rollout will wait for it: %v", checkPath(i), c.Name, err), nil)
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func rolloutChecks(ctx context.Context, in Input) []finding.Finding {
 			continue
 		}
 		if err := findProgram(s, h.Command[0]); err != nil {
-			add(drainsNodes(in), fmt.Sprintf("spec.upgradePolicy.hooks.%s.command: %v", []string{"beforeDrain", "afterUncordon"}[i], err), "")
+			add(drainsNodes(in), fmt.Sprintf("spec.upgradePolicy.hooks.%s.command: %v", []string{"beforeDrain", "afterUncordon"}[i], err), nil)
 		}
 	}
 	return out

@@ -29,7 +29,7 @@ func unservedAPIs(kubernetes, runtimeConfig string) (out []finding.Finding) {
 		if removed := removedIn(api); removed > 0 && target.Segments()[1] >= removed {
 			out = append(out, finding.Finding{Check: "deprecated-settings", Severity: finding.SeverityWarning,
 				Message: fmt.Sprintf("runtime-config enables %s, which Kubernetes does not serve from version 1.%d", name, removed),
-				Remedy:  remedy.Text("move its clients to a newer API version, and remove the entry from spec.kubernetes.apiServerArgs")})
+				Remedy:  remedy.Do("move its clients to a newer API version, and remove the entry from spec.kubernetes.apiServerArgs")})
 		}
 	}
 	return out

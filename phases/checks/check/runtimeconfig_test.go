@@ -12,7 +12,7 @@ func TestRuntimeConfigWarnsAboutRemovedAPIs(t *testing.T) {
 	}
 	got := unservedAPIs("v1.38.0-rc.0", config)
 	if len(got) != 1 || !strings.Contains(got[0].Message, "resource.k8s.io/v1beta1, which Kubernetes does not serve from version 1.38") ||
-		got[0].Remedy != "move its clients to a newer API version, and remove the entry from spec.kubernetes.apiServerArgs" {
+		got[0].Remedy.String() != "move its clients to a newer API version, and remove the entry from spec.kubernetes.apiServerArgs" {
 		t.Errorf("1.38: %+v", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // SpecFiles is the check that finds the files which the spec names, but does not install.
@@ -49,7 +50,7 @@ func lackingFiles(users []fileuse.User, lack string) (out []finding.Finding) {
 		if len(u.Paths) > 0 {
 			out = append(out, finding.Finding{Check: "spec-files", Severity: finding.SeverityWarning,
 				Message: fmt.Sprintf("%s refers to %s, which %s", u.Name, strings.Join(u.Paths, ", "), lack),
-				Remedy:  "install the files with spec.host.files or spec.host.packages, or copy them to each host before you add it"})
+				Remedy:  remedy.Do("install the files with spec.host.files or spec.host.packages, or copy them to each host before you add it")})
 		}
 	}
 	return out

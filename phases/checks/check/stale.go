@@ -21,13 +21,14 @@ import (
 // staleState reports hosts that neither the spec nor the state contains. Another checkout added them, so this one is out of date.
 func staleState(ctx context.Context, in Input) []finding.Finding {
 	c, names := in.Cluster, unknownMembers(ctx, in)
-	do := func(name string) remedy.Text {
-		return remedy.Textf("get the updated spec and saved state from whoever added the host; to remove the host instead, without draining it: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
+	do := func(name string) remedy.Steps {
+		return remedy.Do("get the updated spec and saved state from whoever added the host").
+			Then("to remove the host instead, without draining it").Run("clusterctl", "up", c.Spec.Path, "--allow-remove", name)
 	}
 	if c.Restore != nil { // The API may be down, and the backup may predate the host. Only the provider knows it then.
 		names = append(names, unknownMachines(in)...)
-		do = func(string) remedy.Text {
-			return "get the updated spec and saved state from whoever added the host, or add the host to the spec"
+		do = func(string) remedy.Steps {
+			return remedy.Do("get the updated spec and saved state from whoever added the host, or add the host to the spec")
 		}
 	}
 	slices.Sort(names)

@@ -12,6 +12,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // startedArguments has the bundle's binaries parse the spec's arguments for each component that the plan starts.
@@ -61,7 +62,7 @@ func startedArguments(ctx context.Context, in Input) ([]finding.Finding, error) 
 	}
 	var out []finding.Finding
 	for _, reason := range unknown.Reasons {
-		out = append(out, finding.Finding{Check: "arguments", Severity: finding.SeverityError, Message: reason, Remedy: "correct or remove the argument"})
+		out = append(out, finding.Finding{Check: "arguments", Severity: finding.SeverityError, Message: reason, Remedy: remedy.Do("correct or remove the argument")})
 	}
 	return out, nil
 }

@@ -47,10 +47,10 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 	}
 	var out []error
 	for _, address := range strange {
-		f := finding.Finding{Remedy: "shut down that machine"}
+		f := finding.Finding{Remedy: remedy.Do("shut down that machine")}
 		for _, n := range nodes.Items {
 			if slices.Contains(n.Status.Addresses, corev1.NodeAddress{Type: corev1.NodeInternalIP, Address: address}) {
-				f = f.With(remedy.Kubectl("shut down that machine, then delete its node", e.Cluster.Spec.Path, "delete", "node", n.Name))
+				f = f.With(remedy.Kubectl(remedy.Do("shut down that machine, then delete its node"), e.Cluster.Spec.Path, "delete", "node", n.Name))
 			}
 		}
 		for _, h := range e.Cluster.Uncleaned {

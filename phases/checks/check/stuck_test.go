@@ -54,7 +54,7 @@ func TestOverlappingBudgetsHaveTheirOwnRemedy(t *testing.T) {
 	all := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "all"},
 		Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}}}
 	found := foreseeStuck(t.Context(), fake.NewClientset(append(stuckObjects(), all)...), drain.Options{}, []string{"worker-1"})
-	if len(found) != 1 || found[0].Remedy != "change the selectors so that only one PodDisruptionBudget matches the pod" {
+	if len(found) != 1 || found[0].Remedy.String() != "change the selectors so that only one PodDisruptionBudget matches the pod" {
 		t.Errorf("findings %v", found)
 	}
 }
@@ -77,7 +77,7 @@ func TestRebootRefusalDescribesTheMachine(t *testing.T) {
 		"does not identify itself as a host of this cluster": wrongMachine("w1", "192.0.2.22", observe.Nobody, ""),
 	} {
 		if f.Message != "cannot reboot this host, because the machine at 192.0.2.22 "+why ||
-			f.Remedy != "check whether the address was reassigned or the machine was reinstalled" {
+			f.Remedy.String() != "check whether the address was reassigned or the machine was reinstalled" {
 			t.Errorf("%s: finding %v", why, f)
 		}
 	}
@@ -86,7 +86,7 @@ func TestRebootRefusalDescribesTheMachine(t *testing.T) {
 func TestPodWithoutAControllerBlocksTheDrain(t *testing.T) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "debug"}, Spec: corev1.PodSpec{NodeName: "worker-1"}}
 	found := foreseeStuck(t.Context(), fake.NewClientset(pod), drain.Options{}, []string{"worker-1"})
-	if len(found) != 1 || found[0].Remedy != "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete" {
+	if len(found) != 1 || found[0].Remedy.String() != "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete" {
 		t.Errorf("findings %v", found)
 	}
 }

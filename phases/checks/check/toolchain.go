@@ -20,13 +20,13 @@ func outdatedToolchains(_ context.Context, in Input) []finding.Finding {
 	return out
 }
 
-func outdatedToolchain(kubernetes, used string, build remedy.Text) []finding.Finding {
+func outdatedToolchain(kubernetes, used string, build remedy.Command) []finding.Finding {
 	if !release.GoLacksFixes(used, release.GoToolchain()) {
 		return nil
 	}
 	return []finding.Finding{{
 		Check: "go-toolchain", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("the Kubernetes %s bundle was built with %s, which lacks security fixes of %s", kubernetes, used, release.GoToolchain()),
-		Remedy:  remedy.Textf("rebuild the bundle, after which \"up\" restarts the components: %s", build),
+		Remedy:  remedy.Do("rebuild the bundle, after which \"up\" restarts the components").Run(build...),
 	}}
 }

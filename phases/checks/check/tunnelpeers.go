@@ -26,7 +26,7 @@ func openTunnels(_ context.Context, in Input) []finding.Finding {
 			ports = append(ports, strconv.Itoa(port))
 		}
 		f.Message = "the tunnel filter blocks only pods, because the source addresses of this CNI's tunnel packets are unknown"
-		f.Remedy = remedy.Textf("make sure that a firewall admits only the nodes to UDP port %s", strings.Join(ports, ", "))
+		f.Remedy = remedy.Do("make sure that a firewall admits only the nodes to UDP port %s", strings.Join(ports, ", "))
 		return []finding.Finding{f}
 	}
 	var open []string
@@ -39,7 +39,7 @@ func openTunnels(_ context.Context, in Input) []finding.Finding {
 		return nil
 	}
 	f.Message = "the tunnel filter of " + prose.Few(open) + " blocks only pods, because it does not learn the addresses of the nodes"
-	f.Remedy = remedy.Textf("if an earlier release built the bundle, rebuild it and run \"up\"; otherwise, read the unit's log: clusterctl ssh %s %s --root -- journalctl --unit %s",
-		c.Spec.Path, open[0], policies.Component{}.Name())
+	f.Remedy = remedy.Do("if an earlier release built the bundle, rebuild it and run \"up\"").
+		Then("otherwise, read the unit's log").Run("clusterctl", "ssh", c.Spec.Path, open[0], "--root", "--", "journalctl", "--unit", policies.Component{}.Name())
 	return []finding.Finding{f}
 }

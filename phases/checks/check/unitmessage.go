@@ -9,6 +9,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/components/resource/diff"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 var (
@@ -36,7 +37,7 @@ func (s settingsOf) rejectedLine(f resource.File, said string) finding.Finding {
 	}
 	out := s.failure(f, "systemd rejects %s %s", place, strings.Join(tokens, " "))
 	if strings.Contains(reason, "specifier") && strings.Contains(value, "%") {
-		out.Remedy = "write %% for each literal percent sign in that line"
+		out.Remedy = remedy.Do("write %%%% for each literal percent sign in that line")
 	}
 	return out
 }

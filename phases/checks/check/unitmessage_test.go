@@ -35,7 +35,7 @@ func TestUnitCheckQuotesNothingOfASecretUnit(t *testing.T) {
 		"a.service: Command /swordfish is not executable: No such file or directory",
 	} {
 		f, found := settingsOf{files: []resource.File{file}}.unitProblem(plan.Step{Want: file}, "a.service", said)
-		if !found || strings.Contains(f.Text(), "swordfish") || f.Remedy != "" {
+		if !found || strings.Contains(f.Text(), "swordfish") || len(f.Remedy) > 0 {
 			t.Errorf("%s: got %q", said, f.Text())
 		}
 	}

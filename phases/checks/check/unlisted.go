@@ -15,10 +15,11 @@ import (
 // UnlistedNode reports a Node whose host is not in the spec.
 func UnlistedNode(c *cluster.Model, name string) finding.Finding {
 	f := finding.Finding{Host: name, Check: finding.Status, Code: "unlisted-nodes", Severity: finding.SeverityWarning, Message: "node " + name + " is not in the spec",
-		Remedy: remedy.Textf("keep new pods away from it: clusterctl kubectl %s -- cordon %s; to clean up its host, add the host to the spec, run \"up\", and remove it again", c.Spec.Path, name)}
+		Remedy: remedy.Do("keep new pods away from it").Run("clusterctl", "kubectl", c.Spec.Path, "--", "cordon", name).
+			Then("to clean up its host, add the host to the spec, run \"up\", and remove it again")}
 	if slices.ContainsFunc(c.Uncleaned, func(h inventory.Host) bool { return h.Name == name }) {
 		f.Message += "; its host was removed while it was unreachable, and has returned; the node gets no pods"
-		f = f.With(remedy.Up("clean up the host and delete the node", c.Spec.Path, name), "to keep its volumes, add it to the spec again")
+		f = f.With(remedy.Up(remedy.Do("clean up the host and delete the node"), c.Spec.Path, name), remedy.Do("to keep its volumes, add it to the spec again"))
 	}
 	return f
 }

@@ -44,7 +44,7 @@ func TestOnlyWhatAPlanSendsIsHeldAgainstIt(t *testing.T) {
 	planned := []engine.Planned{{Waves: []engine.PlannedWave{{Batches: []plan.Batch{batch}}}}}
 	found := check.Unsendable(planned, b)
 	if len(found) != 1 || found[0].Severity != finding.SeverityError || !strings.HasPrefix(found[0].Message, "the bundle's copy of runc ") ||
-		!strings.Contains(string(found[0].Remedy), "clusterctl bundle build --kubernetes v1.37.4") {
+		!strings.Contains(found[0].Remedy.String(), "clusterctl bundle build --kubernetes v1.37.4") {
 		t.Errorf("findings %+v, want one of runc", found)
 	}
 	if found := check.Unsendable(nil, b); len(found) > 0 {

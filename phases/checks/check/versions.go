@@ -65,7 +65,7 @@ func describeChanges(changes []artifactChange, path string) (out []finding.Findi
 	if len(kept) > 0 {
 		out = append(out, finding.Finding{Check: "component-versions", Severity: finding.SeverityWarning,
 			Message: "running pods keep the old " + list(kept) + " until their node is drained",
-			Remedy:  remedy.Textf("after this run, drain and reboot one node at a time: clusterctl reboot %s", path)})
+			Remedy:  remedy.Do("after this run, drain and reboot one node at a time").Run("clusterctl", "reboot", path)})
 	}
 	return out
 }
@@ -82,7 +82,7 @@ func deprecatedProxyMode(mode string) []finding.Finding {
 	}
 	return []finding.Finding{{Check: "deprecated-settings", Severity: finding.SeverityWarning,
 		Message: "kube-proxy's ipvs mode is deprecated: Kubernetes plans to disable it in 1.40 and to remove it in 1.43",
-		Remedy:  "before Kubernetes 1.40, set spec.network.kubeProxy: nftables"}}
+		Remedy:  remedy.Do("before Kubernetes 1.40, set spec.network.kubeProxy: nftables")}}
 }
 
 func endOfLife(kubernetes string, now time.Time) []finding.Finding {
@@ -92,5 +92,5 @@ func endOfLife(kubernetes string, now time.Time) []finding.Finding {
 	}
 	return []finding.Finding{{Check: "end-of-life", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("Kubernetes %s gets no security fixes, because upstream's support for its minor version ended on %s", kubernetes, day),
-		Remedy:  "set spec.kubernetes.version to the next minor version"}}
+		Remedy:  remedy.Do("set spec.kubernetes.version to the next minor version")}}
 }

@@ -36,7 +36,7 @@ func TestChangedComponentsNameVersionsAndWhatPodsKeep(t *testing.T) {
 }
 
 func TestIPVSModeIsDeprecated(t *testing.T) {
-	if got := deprecatedProxyMode("ipvs"); len(got) != 1 || got[0].Remedy != "before Kubernetes 1.40, set spec.network.kubeProxy: nftables" || deprecatedProxyMode("iptables") != nil {
+	if got := deprecatedProxyMode("ipvs"); len(got) != 1 || got[0].Remedy.String() != "before Kubernetes 1.40, set spec.network.kubeProxy: nftables" || deprecatedProxyMode("iptables") != nil {
 		t.Errorf("findings: %v", got)
 	}
 }
@@ -44,7 +44,7 @@ func TestIPVSModeIsDeprecated(t *testing.T) {
 func TestEndOfLifeIsReportedAfterTheLastDay(t *testing.T) {
 	last := time.Date(2026, time.October, 27, 23, 0, 0, 0, time.UTC)
 	later := last.Add(2 * time.Hour)
-	if got := endOfLife("v1.34.11", later); len(got) != 1 || got[0].Remedy != "set spec.kubernetes.version to the next minor version" {
+	if got := endOfLife("v1.34.11", later); len(got) != 1 || got[0].Remedy.String() != "set spec.kubernetes.version to the next minor version" {
 		t.Errorf("after the last day, got %v", got)
 	}
 	if got := append(endOfLife("v1.34.4", last), append(endOfLife("v1.35.12", later), endOfLife("v1.38.0", later.AddDate(9, 0, 0))...)...); len(got) > 0 {

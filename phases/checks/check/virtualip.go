@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
@@ -28,7 +29,7 @@ func virtualIP(ctx context.Context, in Input) ([]finding.Finding, error) {
 	c, ip := in.Cluster, in.Cluster.Spec.VirtualIP()
 	refuse := func(format string, args ...any) ([]finding.Finding, error) {
 		return []finding.Finding{finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.controlPlane.virtualIP: %s ", ip)+fmt.Sprintf(format, args...),
-			"choose an unused address in the subnet of the control-plane hosts")}, nil
+			remedy.Do("choose an unused address in the subnet of the control-plane hosts"))}, nil
 	}
 	ours := false
 	for _, h := range c.Known().Hosts {

@@ -184,10 +184,10 @@ func (in Input) namesHost(name string) bool {
 func judgeVolume(in Input, v localVolume, fate diskFate) []finding.Finding {
 	path := in.Cluster.Spec.Path
 	subject, users := "PersistentVolume "+v.name, ""
-	discard := remedy.Textf("delete the volume: clusterctl kubectl %s -- delete pv %s", path, v.name)
+	discard := remedy.Do("delete the volume").Run("clusterctl", "kubectl", path, "--", "delete", "pv", v.name)
 	if v.claim != nil {
 		subject, users = fmt.Sprintf("PVC %s/%s", v.claim.Namespace, v.claim.Name), "; pods that use it: "+cmp.Or(strings.Join(v.pods, ", "), "none")
-		discard = remedy.Textf("delete the PVC: clusterctl kubectl %s -- delete pvc %s -n %s --wait=false", path, v.claim.Name, v.claim.Namespace)
+		discard = remedy.Do("delete the PVC").Run("clusterctl", "kubectl", path, "--", "delete", "pvc", v.claim.Name, "-n", v.claim.Namespace, "--wait=false")
 	}
 	place := "exists only on this host"
 	if v.unlocated {
@@ -201,20 +201,20 @@ func judgeVolume(in Input, v localVolume, fate diskFate) []finding.Finding {
 	case fate != diskDeleted && (v.claim == nil || v.unlocated):
 		return nil
 	case fate == diskDead:
-		f.Remedy = remedy.Textf("to keep the data, repair the machine instead; otherwise %s; then delete the pods that use the PVC, so that they are recreated", discard)
+		f.Remedy = remedy.Join(remedy.Do("to keep the data, repair the machine instead"), discard.After("otherwise ")).Then("then delete the pods that use the PVC, so that they are recreated")
 	case !in.namesHost(v.host):
 		f.Severity, f.Unwaivable = finding.SeverityError, fate == diskDeleted
-		f.Remedy = remedy.Textf("back up the data and %s; %s", discard, acceptLoss(in.Cluster, v.host))
+		f.Remedy = remedy.Join(discard.After("back up the data and "), acceptLoss(in.Cluster, v.host))
 	}
 	return []finding.Finding{f}
 }
 
 // acceptLoss says how to consent to the loss of a host's data.
-func acceptLoss(c *cluster.Model, host string) remedy.Text {
+func acceptLoss(c *cluster.Model, host string) remedy.Steps {
 	if _, stays := c.Inventory.Get(host); stays {
-		return remedy.Textf("to accept the data loss instead, add --allow-remove %s", host)
+		return remedy.Do("to accept the data loss instead, add --allow-remove %s", host)
 	}
-	return remedy.Textf("to accept the data loss instead, add %[1]s to spec.allowRemove, or run: clusterctl up %[2]s --allow-remove %[1]s", host, c.Spec.Path)
+	return remedy.Do("to accept the data loss instead, add %s to spec.allowRemove, or run", host).Run("clusterctl", "up", c.Spec.Path, "--allow-remove", host)
 }
 
 // HoldsVolumes reports whether the checks found the data of a volume or a data disk on a host.

@@ -97,7 +97,7 @@ func strandedVolumes(volumes []corev1.PersistentVolume, lost []zoneLoss, kept, a
 			Message: fmt.Sprintf("this is the last node for workloads in zone %s; pods that use these PVCs cannot run until the zone has another: %s", l.zone, prose.AtMost(5, claims))}
 		if !l.temporary && !slices.Contains(allowed, l.host) {
 			f.Severity = finding.SeverityError
-			f.Remedy = remedy.Textf("keep a worker in that zone, or move the data; to remove the host anyway: clusterctl up %s --allow-remove %s", path, l.host)
+			f.Remedy = remedy.Do("keep a worker in that zone, or move the data").Then("to remove the host anyway").Run("clusterctl", "up", path, "--allow-remove", l.host)
 		}
 		out = append(out, f)
 	}

@@ -29,7 +29,7 @@ func reachable(in Input) []Finding {
 		if err == nil {
 			err = errors.New("the host's state is unknown, because clusterctl collected no information from it")
 		}
-		f := refusal(h.Name, err, "check that the host is running and reachable over SSH")
+		f := refusal(h.Name, err, remedy.Do("check that the host is running and reachable over SSH"))
 		// If no host responds, this machine may have lost its network.
 		if mayBeLost := host.CauseOf(err) == host.NoAnswer && len(in.Reports) > 0; status.Condition == cluster.NoSSH {
 			f.Message += "; the host is running, because " + status.Witness + " can connect to it"
@@ -71,7 +71,7 @@ func (in Input) unlessSkipped(f Finding) Finding {
 func privilege(in Input) []Finding {
 	var out []Finding
 	for _, h := range in.Inventory.Hosts {
-		const do = "log in as root, or allow the login user to run all commands with sudo"
+		var do = remedy.Do("log in as root, or allow the login user to run all commands with sudo")
 		if err := in.Errors[h.Name]; errors.Is(err, host.ErrPrivilege) {
 			out = append(out, in.unlessSkipped(refusal(h.Name, err, do)))
 		}
@@ -86,11 +86,11 @@ func privilege(in Input) []Finding {
 }
 
 // refusal is what the transport said, with its own remedy where it has one.
-func refusal(name string, err error, do remedy.Text) Finding {
+func refusal(name string, err error, do remedy.Steps) Finding {
 	message := err.Error()
 	if lost, ok := errors.AsType[*host.UnreachableError](err); ok {
 		message = lost.Addr + ": " + lost.Err.Error()
-		if lost.Remedy != "" {
+		if len(lost.Remedy) > 0 {
 			do = lost.Remedy
 		}
 	}
@@ -131,14 +131,14 @@ func forbidden(f observe.Forwarding) []Finding {
 		if at == "" {
 			at = "sshd_config"
 		}
-		return failure(remedy.Textf("set %s %s in the sshd configuration and run: systemctl reload ssh || systemctl reload sshd", s[0], s[1]), message, fmt.Sprintf("%s %s (%s)", s[0], f.Value, at))
+		return failure(remedy.Do("set %s %s in the sshd configuration and run", s[0], s[1]).RunScript("systemctl reload ssh || systemctl reload sshd"), message, fmt.Sprintf("%s %s (%s)", s[0], f.Value, at))
 	}
 	if at == "" {
 		at = "authorized_keys"
 	}
-	do := remedy.Textf("in %s, add \"port-forwarding\" after \"restrict\", and remove \"no-port-forwarding\" and \"permitopen\"", at)
+	do := remedy.Do("in %s, add \"port-forwarding\" after \"restrict\", and remove \"no-port-forwarding\" and \"permitopen\"", at)
 	if f.Where == "" {
-		do = remedy.Textf("%s; if you log in with an SSH certificate, request one that permits port forwarding", do)
+		do = remedy.Join(do, remedy.Do("if you log in with an SSH certificate, request one that permits port forwarding"))
 	}
 	return failure(do, "the SSH key's options forbid TCP forwarding, which clusterctl needs to reach the API server and etcd")
 }
@@ -147,7 +147,7 @@ func forbidden(f observe.Forwarding) []Finding {
 // host must have it, and keep it.
 func address(m machine) []Finding {
 	if len(m.report.Nets) == 0 {
-		return warning("check with: ip -o addr show scope global", "the host's addresses could not be read")
+		return warning(remedy.Do("check with").Run("ip", "-o", "addr", "show", "scope", "global"), "the host's addresses could not be read")
 	}
 	var out []Finding
 	for _, a := range m.host.Addresses() {
@@ -156,7 +156,7 @@ func address(m machine) []Finding {
 	first, hasFirst := netOf(m.report.Nets, m.host.Address)
 	second, hasSecond := netOf(m.report.Nets, m.host.Secondary)
 	if hasFirst && hasSecond && first.Interface != second.Interface && m.node() && m.spec().Network.CNI == "flannel" {
-		out = append(out, failure("set the host's privateAddress to two addresses of the same interface",
+		out = append(out, failure(remedy.Do("set the host's privateAddress to two addresses of the same interface"),
 			"flannel needs both addresses on one interface, but %s is on %s and %s is on %s", m.host.Address, first.Interface, m.host.Secondary, second.Interface)...)
 	}
 	return out
@@ -167,14 +167,14 @@ func assigned(m machine, want netip.Addr) []Finding {
 	have, ok := netOf(m.report.Nets, want)
 	switch {
 	case !ok && m.ours():
-		return failure("restore the host's address, or set the new address in the spec; changing the address reissues certificates and restarts the affected components",
+		return failure(remedy.Do("restore the host's address, or set the new address in the spec").Then("changing the address reissues certificates and restarts the affected components"),
 			"the host no longer has the IP address that the cluster uses for it: expected %s, has %s", want, m.report.Addresses)
 	case !ok:
-		return failure("in the spec, set the host's privateAddress to an address that the other hosts can reach",
+		return failure(remedy.Do("in the spec, set the host's privateAddress to an address that the other hosts can reach"),
 			"the host does not have its configured IP address on any interface: expected %s, has %s", want, m.report.Addresses)
 	case m.spec().Provider.AWS != nil || m.spec().Provider.GCP != nil: // These clouds serve an instance's fixed address by DHCP.
 	case have.Dynamic && (m.controlPlane() || m.member()):
-		return warning("reserve the address in the DHCP server, or configure it statically",
+		return warning(remedy.Do("reserve the address in the DHCP server, or configure it statically"),
 			"the host's IP address %s on interface %s is assigned by DHCP; this host fails if the address changes", want, have.Interface)
 	}
 	return nil

@@ -34,14 +34,14 @@ func memory(m machine) []Finding {
 	if have >= least {
 		return nil
 	}
-	return failure("give the host more memory", "the host has %d MiB of memory, but %s needs %d MiB", have, role, least)
+	return failure(remedy.Do("give the host more memory"), "the host has %d MiB of memory, but %s needs %d MiB", have, role, least)
 }
 
 func cpus(m machine) []Finding {
 	if !m.controlPlane() || m.report.CPUs >= 2 {
 		return nil
 	}
-	return warning("give the host at least 2 CPUs", "the host has %d CPU, so etcd and the API server will be slow and may time out", m.report.CPUs)
+	return warning(remedy.Do("give the host at least 2 CPUs"), "the host has %d CPU, so etcd and the API server will be slow and may time out", m.report.CPUs)
 }
 
 func size(bytes int64) string {
@@ -58,12 +58,12 @@ func diskSpeed(m machine) []Finding {
 	if !m.member() || m.report.DiskSync <= slowSync {
 		return nil
 	}
-	return warning("move /var/lib/etcd to a dedicated or faster disk", "a synchronous write takes %d ms: etcd needs less than %d ms to keep its leader under load",
+	return warning(remedy.Do("move /var/lib/etcd to a dedicated or faster disk"), "a synchronous write takes %d ms: etcd needs less than %d ms to keep its leader under load",
 		m.report.DiskSync.Milliseconds(), slowSync.Milliseconds())
 }
 
 func noexec(m machine) []Finding {
-	const do = "remount the file system without noexec, and remove that option from /etc/fstab"
+	var do = remedy.Do("remount the file system without noexec, and remove that option from /etc/fstab")
 	out := mounted(m, "noexec", do, slices.Compact([]string{"/opt", m.installDir(), "/var/lib"})...)
 	if m.node() && m.report.DiskMount[components.CNIBinDir] != m.report.DiskMount["/opt"] {
 		out = append(out, m.onlyIfNew(mounted(m, "noexec", do, components.CNIBinDir))...)
@@ -72,7 +72,8 @@ func noexec(m machine) []Finding {
 }
 
 func readOnly(m machine) []Finding {
-	const do = "check dmesg for disk errors, then remount the file system read-write; if the root file system is read-only by design, mount a writable file system at this path"
+	var do = remedy.Do("check dmesg for disk errors, then remount the file system read-write").
+		Then("if the root file system is read-only by design, mount a writable file system at this path")
 	dirs := []string{"/etc", "/opt", "/usr/local/bin", "/var/lib"}
 	out := mounted(m, "ro", do, dirs...)
 	for _, f := range m.fileSystems() {
@@ -95,7 +96,7 @@ func (m machine) onlyIfNew(found []Finding) []Finding {
 }
 
 // mounted finds directories on file systems that have a mount option.
-func mounted(m machine, option string, do remedy.Text, dirs ...string) []Finding {
+func mounted(m machine, option string, do remedy.Steps, dirs ...string) []Finding {
 	var out []Finding
 	for _, dir := range dirs {
 		if slices.Contains(strings.Split(m.report.Mounts[dir], ","), option) {

@@ -73,7 +73,7 @@ func compare(t *testing.T, got Finding, want found) {
 	if got.Host != want.host || got.Check != want.check || got.Severity != want.severity {
 		t.Errorf("finding = %+v, want %+v", got, want)
 	}
-	if got.Remedy == "" {
+	if len(got.Remedy) == 0 {
 		t.Errorf("%v has no remedy", got)
 	}
 	for _, word := range want.words {
@@ -90,9 +90,9 @@ func TestAccess(t *testing.T) {
 			in.Errors[name] = fmt.Errorf("observe: %w", err)
 		}
 	}
-	down := &host.UnreachableError{Host: "w1", Addr: "192.0.2.12:22", Err: errors.New("no route to host"), Remedy: "switch it on", Cause: host.NoAnswer}
-	locked := &host.UnreachableError{Host: "cp1", Addr: "192.0.2.11:22", Err: errors.New("login as root refused"), Remedy: "add the key"}
-	sudo := &host.UnreachableError{Host: "w1", Addr: "192.0.2.12:22", Err: fmt.Errorf("sudo needs a password: %w", host.ErrPrivilege), Remedy: "set sudoPassword"}
+	down := &host.UnreachableError{Host: "w1", Addr: "192.0.2.12:22", Err: errors.New("no route to host"), Remedy: remedy.Do("switch it on"), Cause: host.NoAnswer}
+	locked := &host.UnreachableError{Host: "cp1", Addr: "192.0.2.11:22", Err: errors.New("login as root refused"), Remedy: remedy.Do("add the key")}
+	sudo := &host.UnreachableError{Host: "w1", Addr: "192.0.2.12:22", Err: fmt.Errorf("sudo needs a password: %w", host.ErrPrivilege), Remedy: remedy.Do("set sudoPassword")}
 	fresh := func(in *Input) { in.ClusterUID, in.EtcdClusterID = "", "" }
 	skipped := func(in *Input) { in.Hosts = map[string]cluster.HostStatus{"w1": {Scope: cluster.Excluded}} }
 	runCases(t, []checkCase{
@@ -104,7 +104,7 @@ func TestAccess(t *testing.T) {
 		{"control plane away without a quorum", func(in *Input) {
 			lost("cp1", down)(in)
 			in.IfLost = func(inventory.Host) *remedy.Repair {
-				return remedy.Run(remedy.Restore, "restore", remedy.Command{"RESTORE"})
+				return remedy.Run(remedy.Restore, remedy.Do("restore"), remedy.Command{"RESTORE"})
 			}
 		}, []found{{"cp1", "reachable", SeverityError, []string{"etcd has no quorum without this host", "RESTORE"}}}},
 		{"no host answers: our own link is cut, and none is to be replaced", func(in *Input) {
@@ -214,7 +214,7 @@ func TestAHostOfOursWithoutItsIdentityIsOurs(t *testing.T) {
 	in := good(t)
 	lost("", authority("other"))(&in)
 	if found := Run(in); len(found) == 0 || found[0].Check != "identity" || !strings.Contains(found[0].Message, "unit kubelet.service") ||
-		!strings.Contains(string(found[0].Remedy), "if the host belongs to this cluster, restore the state directory (clusters/.clusterctl/dev)") {
+		!strings.Contains(found[0].Remedy.String(), "if the host belongs to this cluster, restore the state directory (clusters/.clusterctl/dev)") {
 		t.Errorf("another cluster's host: %v", found)
 	}
 }
@@ -676,7 +676,7 @@ func TestAClusterWhoseStateIsLostIsNotToBeRemoved(t *testing.T) {
 		r.CA = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("lost")}))
 	})(&in)
 	f := only(t, Run(in))
-	if !strings.Contains(string(f.Remedy), ".clusterctl/dev) from a copy") || strings.Contains(string(f.Remedy), "reset") {
+	if !strings.Contains(f.Remedy.String(), ".clusterctl/dev) from a copy") || strings.Contains(f.Remedy.String(), "reset") {
 		t.Errorf("%s; %s", f.Message, f.Remedy)
 	}
 }

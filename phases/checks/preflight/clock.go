@@ -24,11 +24,13 @@ const (
 )
 
 // clockRemedy is what helps with a wrong clock. A time service that runs and leaves it wrong hears nothing.
-func clockRemedy(m machine) remedy.Text {
+func clockRemedy(m machine) remedy.Steps {
 	if m.report.TimeSync {
-		return "check that the time service can reach its servers on UDP port 123; with systemd-timesyncd: timedatectl timesync-status; with chrony: chronyc sources"
+		return remedy.Do("check that the time service can reach its servers on UDP port 123").
+			Then("with systemd-timesyncd").Run("timedatectl", "timesync-status").
+			Then("with chrony").Run("chronyc", "sources")
 	}
-	return "enable time synchronization: timedatectl set-ntp true"
+	return remedy.Do("enable time synchronization").Run("timedatectl", "set-ntp", "true")
 }
 
 // clock compares each host with the operator's machine and with the other hosts. What the round
@@ -44,7 +46,7 @@ func clock(in Input) []Finding {
 		for _, f := range clockOf(m, reference, apart) {
 			if f.Host = m.host.Name; !apart && len(hosts) > 1 && f.Blocks() && m.report.Clock.Year() >= firstYear {
 				f.Scope = finding.Scope{Layer: finding.Access, Class: "local clock"}
-				f.Remedy = remedy.Textf("correct the local machine's clock, because the hosts agree with each other; if that clock is right, %s", f.Remedy)
+				f.Remedy = remedy.Join(remedy.Do("correct the local machine's clock, because the hosts agree with each other"), f.Remedy.After("if that clock is right, "))
 			}
 			out = append(out, f)
 		}
@@ -53,7 +55,7 @@ func clock(in Input) []Finding {
 		if !slices.ContainsFunc(hosts, func(m machine) bool { return m.report.TimeSync || m.container() }) {
 			return warning(clockRemedy(hosts[0]), "all hosts' clocks are %s the local machine's clock, and no host runs a time service", offset(reference))
 		}
-		return warning("correct the local machine's clock", "all hosts' clocks are %s the local machine's clock", offset(reference))
+		return warning(remedy.Do("correct the local machine's clock"), "all hosts' clocks are %s the local machine's clock", offset(reference))
 	}
 	return out
 }
@@ -123,5 +125,5 @@ func timeSync(m machine) []Finding {
 	if m.report.TimeSync || m.container() {
 		return nil
 	}
-	return warning("install chrony, or enable systemd-timesyncd: timedatectl set-ntp true", "no time service is running: the clock will drift")
+	return warning(remedy.Do("install chrony, or enable systemd-timesyncd").Run("timedatectl", "set-ntp", "true"), "no time service is running: the clock will drift")
 }

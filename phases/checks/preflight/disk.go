@@ -9,7 +9,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-const freeSpace remedy.Text = "free up space on that file system, or enlarge it"
+var freeSpace = remedy.Do("free up space on that file system, or enlarge it")
 
 const (
 	// dataSpace is the free space that each data directory needs. etcd allocates its write-ahead log in files of 64 MB.
@@ -61,7 +61,7 @@ func (m machine) installDir() string {
 // disk checks free space and inodes on each file system that holds the cluster's data.
 func disk(m machine) []Finding {
 	if _, ok := m.report.DiskFreeKiB["/opt"]; !ok {
-		return warning("check with: df /var/lib /opt", "the free space of /opt and /var/lib could not be read")
+		return warning(remedy.Do("check with").Run("df", "/var/lib", "/opt"), "the free space of /opt and /var/lib could not be read")
 	}
 	var out []Finding
 	for _, f := range m.fileSystems() {
@@ -107,8 +107,8 @@ func DiskIsFull(r observe.Report) bool {
 	return false
 }
 
-func deleteFiles(mount string) remedy.Text {
-	return remedy.Textf("delete unused files; to list the directories with the most files: du --inodes -x %s | sort -n | tail", mount)
+func deleteFiles(mount string) remedy.Steps {
+	return remedy.Do("delete unused files").Then("to list the directories with the most files").RunScript("du --inodes -x %s | sort -n | tail", mount)
 }
 
 // blocks reports whether a shortage stops the run. A host that is already in the cluster must not block repairs, unless

@@ -51,12 +51,12 @@ func dropIns(m machine) []Finding {
 				"%s overrides the command of %s: %s", file, units, strings.Join(replaced, ", "))...)
 		case len(hindered) == 0:
 		case m.in.Adopting && len(d.Units) == 1 && (d.Units[0] == "kubelet.service" || d.Units[0] == "containerd.service"): // The unit runs with it.
-			out = append(out, warning("", "%s stays in effect for %s: %s", file, units, strings.Join(hindered, ", "))...)
+			out = append(out, warning(nil, "%s stays in effect for %s: %s", file, units, strings.Join(hindered, ", "))...)
 		case m.running(d.Units):
 			out = append(out, warning(withoutDropIn(d),
 				"%s can prevent %s from working: %s", file, units, strings.Join(hindered, ", "))...)
 		default:
-			out = append(out, failure(remedy.Textf("%s; or, if the drop-in is harmless, set "+ignoreField+": [drop-ins]", withoutDropIn(d)),
+			out = append(out, failure(remedy.Join(withoutDropIn(d), remedy.Do("or, if the drop-in is harmless, set %s: [drop-ins]", ignoreField)),
 				"%s can prevent %s from starting: %s", file, units, strings.Join(hindered, ", "))...)
 		}
 	}
@@ -99,12 +99,12 @@ func (m machine) running(units []string) bool {
 
 // withoutDropIn is the command after which the file counts for the cluster's units no more: one of an administrator is
 // set aside, one of a package or of all services is hidden by a name of /etc.
-func withoutDropIn(d observe.DropIn) remedy.Text {
+func withoutDropIn(d observe.DropIn) remedy.Steps {
 	name := path.Base(d.Path)
 	// These directories take precedence over /etc/systemd/system (systemd.unit(5), "Unit File Load Path").
 	outranks := slices.Contains([]string{"system.control", "transient", "generator.early"}, path.Base(path.Dir(path.Dir(d.Path))))
 	if own := path.Join(components.UnitDir, d.Units[0]+".d"); path.Dir(d.Path) == own || outranks {
-		return remedy.Textf("to disable that file, run on the host: mv %s %s.off && systemctl daemon-reload", d.Path, d.Path)
+		return remedy.Do("to disable that file, run on the host").RunScript("mv %s %s && systemctl daemon-reload", d.Path, d.Path+".off")
 	}
 	var hide []string
 	for _, u := range d.Units {
@@ -116,5 +116,5 @@ func withoutDropIn(d observe.DropIn) remedy.Text {
 	if last > 0 {
 		units = strings.Join(d.Units[:last], ", ") + " and " + units
 	}
-	return remedy.Textf("to disable that file for %s only, run on the host: %s && systemctl daemon-reload", units, strings.Join(hide, " && "))
+	return remedy.Do("to disable that file for %s only, run on the host", units).Run("sh", "-c", strings.Join(hide, " && ")+" && systemctl daemon-reload")
 }

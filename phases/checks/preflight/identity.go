@@ -13,7 +13,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-const otherRemedy = "remove the host from the spec, or delete the other cluster first"
+var otherRemedy = remedy.Do("remove the host from the spec, or delete the other cluster first")
 
 // identity: a host that carries another cluster's identity is never touched, and a cluster whose
 // state is lost is never made a second time over its own hosts. A host of this cluster whose identity file is
@@ -28,17 +28,17 @@ func identity(m machine) []Finding {
 		}
 		return failure(do, "%s", what)
 	case id.UID == "" && m.owner() == observe.Other && len(m.report.Traces) > 0:
-		return failure(remedy.Textf("if the host belongs to this cluster, restore the state directory (%s) from a copy; otherwise remove the host from the spec",
-			path.Join(stateDir(m.in.Spec.File), name)),
+		return failure(remedy.Do("if the host belongs to this cluster, restore the state directory (%s) from a copy", path.Join(stateDir(m.in.Spec.File), name)).
+			Then("otherwise remove the host from the spec"),
 			"the host runs components of an unrecognized cluster: %s", strings.Join(m.report.Traces, ", "))
 	case id.UID == "":
 		return nil
 	case id.UID != m.in.ClusterUID:
 		return stranger(m, id)
 	case id.Host != m.host.Name:
-		do := remedy.Text("check the host's address in the spec, because two hosts may have been swapped")
+		do := remedy.Do("check the host's address in the spec, because two hosts may have been swapped")
 		if _, named := m.in.Inventory.Get(id.Host); !named {
-			do = remedy.Textf("to add this machine back to the cluster, name it %s in the spec; otherwise check the address", id.Host)
+			do = remedy.Do("to add this machine back to the cluster, name it %s in the spec", id.Host).Then("otherwise check the address")
 		} else if original := m.in.Reports[id.Host]; original.Identity.Host == id.Host && original.MachineID != m.report.MachineID {
 			return failure(finding.CopyRemedy, "the machine at this address is a copy of host %s, which responds at its own address", id.Host)
 		}
@@ -54,7 +54,7 @@ func identity(m machine) []Finding {
 		if m.in.hasRecordedEtcd() {
 			return otherEtcdData(m)
 		}
-		return repairable(remedy.Run(remedy.RecoverState, "restore the state directory that matches the etcd data on the host; if there is none, update this one from the hosts", remedy.Clusterctl("state recover", m.in.Spec.Path)),
+		return repairable(remedy.Run(remedy.RecoverState, remedy.Do("restore the state directory that matches the etcd data on the host").Then("if there is none, update this one from the hosts"), remedy.Clusterctl("state recover", m.in.Spec.Path)),
 			"the host holds data of etcd cluster %s, but the cluster state records etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
@@ -70,7 +70,7 @@ func otherEtcdData(m machine) []Finding {
 	if id := m.in.Reports[m.in.Replaced].EtcdClusterID; id != "" && id != m.in.EtcdClusterID {
 		return nil
 	}
-	return repairable(remedy.ReplaceHost("replace the host", m.in.Spec.Path, m.host.Name),
+	return repairable(remedy.ReplaceHost(remedy.Do("replace the host"), m.in.Spec.Path, m.host.Name),
 		"the host holds data of etcd cluster %s, but the cluster state and another member have etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 }
 
@@ -84,8 +84,8 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 	case id.Cluster != name:
 		return failure(otherRemedy, "the host belongs to another cluster: %s", of)
 	case m.in.ClusterUID == "":
-		return failure(remedy.Textf("restore the state directory (%s) from a copy or from the machine that last ran \"up\"; "+
-			"if there is no copy, rebuild the state from the hosts: clusterctl state recover %s", path.Join(stateDir(m.in.Spec.File), name), m.in.Spec.Path),
+		return failure(remedy.Do("restore the state directory (%s) from a copy or from the machine that last ran \"up\"", path.Join(stateDir(m.in.Spec.File), name)).
+			Then("if there is no copy, rebuild the state from the hosts").Run("clusterctl", "state", "recover", m.in.Spec.Path),
 			"the cluster state is missing, but the host already belongs to %s", of)
 	}
 	return failure(otherRemedy, "the host belongs to another cluster with the same name; the other cluster has uid %s, and yours has uid %s", id.UID, m.in.ClusterUID)
@@ -124,9 +124,10 @@ func foreign(m machine) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	do := remedy.Text("remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset, k3s-uninstall.sh, ...); the host was not changed")
+	do := remedy.Do("remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset, k3s-uninstall.sh, ...)").Then("the host was not changed")
 	if kubeadm {
-		do = remedy.Textf("to take over a running kubeadm cluster: clusterctl spec import FILE --host ADDRESS; then: clusterctl adopt FILE; otherwise %s", do)
+		do = remedy.Join(remedy.Do("to take over a running kubeadm cluster").Run("clusterctl", "spec", "import", "FILE", "--host", "ADDRESS").
+			Then("then").Run("clusterctl", "adopt", "FILE"), do.After("otherwise "))
 	}
 	return failure(do, "the host holds another cluster's data: %s", strings.Join(found, ", "))
 }

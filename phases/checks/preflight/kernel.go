@@ -56,8 +56,8 @@ func defaultRoute(m machine) []Finding {
 	}
 	var out []Finding
 	for _, device := range m.report.Advertised {
-		out = append(out, failure(remedy.Textf("run on the host: sysctl -w net/ipv6/conf/%s/accept_ra=2; then persist the setting in /etc/sysctl.d or "+
-			"in the interface's configuration (for example, \"accept_ra 2\" in /etc/network/interfaces)", device),
+		out = append(out, failure(remedy.Do("run on the host").Run("sysctl", "-w", "net/ipv6/conf/"+device+"/accept_ra=2").
+			Then("then persist the setting in /etc/sysctl.d or in the interface's configuration (for example, \"accept_ra 2\" in /etc/network/interfaces)"),
 			"enabling IP forwarding would remove the default route on %s, because the route comes from IPv6 router advertisements", device)...)
 	}
 	return out
@@ -116,12 +116,12 @@ func sysctlPath(name string) string {
 
 // withoutSetting is the command that turns a line into a comment: where a package owns the file, in a copy that
 // hides it.
-func withoutSetting(s observe.Setting) remedy.Text {
+func withoutSetting(s observe.Setting) remedy.Steps {
 	script := fmt.Sprintf("%d s/^/# /", s.Line)
 	if !strings.HasPrefix(s.File, "/etc/") {
-		return remedy.Textf("override the file with a corrected copy by running this on the host: sed %s %s > /etc/%s/%s", remedy.Text("'"+script+"'"), s.File, path.Base(path.Dir(s.File)), path.Base(s.File))
+		return remedy.Do("override the file with a corrected copy by running this on the host").RunScript("sed %s %s > %s", script, s.File, path.Join("/etc", path.Base(path.Dir(s.File)), path.Base(s.File)))
 	}
-	return remedy.Textf("run on the host: sed -i %s %s", remedy.Text("'"+script+"'"), s.File)
+	return remedy.Do("run on the host").Run("sed", "-i", script, s.File)
 }
 
 // module makes the check of kernel modules that every spec needs: loaded, built in or loadable.
@@ -136,7 +136,7 @@ func module(names ...string) func(machine) []Finding {
 			line, blocked := m.report.Blocked[name]
 			switch {
 			case m.container():
-				do = remedy.Textf("this host is a container, so load the module on the machine that runs the container: modprobe %s", name)
+				do = remedy.Do("this host is a container, so load the module on the machine that runs the container").Run("modprobe", name)
 			case blocked:
 				out = append(out, failure(withoutSetting(line), "the kernel module %s is blocked: line %d of %s makes modprobe run %s",
 					name, line.Line, line.File, line.Value)...)
@@ -157,8 +157,7 @@ func (m machine) supplied(tool string) bool {
 
 // missingTool is the finding for a netfilter tool that neither the host nor the bundle has.
 func missingTool(m machine, tool, user string) []Finding {
-	return failure(remedy.Textf("%s; or rebuild the bundle on Debian or Ubuntu to include %s: clusterctl bundle build --kubernetes %s",
-		m.install(tool), tool, m.spec().Kubernetes.Version),
+	return failure(remedy.Join(m.install(tool), remedy.Do("or rebuild the bundle on Debian or Ubuntu to include %s", tool).Run("clusterctl", "bundle", "build", "--kubernetes", m.spec().Kubernetes.Version)),
 		"%s is missing from the host and the bundle; the setting \"spec.%s\" requires it", tool, user)
 }
 
@@ -202,7 +201,7 @@ func ipvs(m machine) []Finding {
 	services := components.ServicesOf(m.spec().Network)
 	out := module(services.Modules...)(m)
 	for i := range out {
-		out[i].Remedy = remedy.Textf("set spec.network.kubeProxy: nftables, or %s", out[i].Remedy)
+		out[i].Remedy = out[i].Remedy.After("set spec.network.kubeProxy: nftables, or ")
 	}
 	for _, p := range services.Programs {
 		if !slices.Contains(m.report.Programs, p) && !m.supplied(p) {
@@ -254,7 +253,7 @@ func limit(name string, have, need, better int) []Finding {
 	if have == 0 || have >= need {
 		return nil
 	}
-	return warning(remedy.Textf("raise the limit: sysctl -w %s=%d; then persist the setting in /etc/sysctl.d", name, better),
+	return warning(remedy.Do("raise the limit").Run("sysctl", "-w", fmt.Sprintf("%s=%d", name, better)).Then("then persist the setting in /etc/sysctl.d"),
 		"%s is %d, but should be at least %d, or processes may fail with \"too many open files\"", name, have, need)
 }
 
@@ -274,12 +273,12 @@ func swap(m machine) []Finding {
 	}
 	switch {
 	case m.container() && len(now) > 0:
-		return failure("disable swap on the container's host machine (swapoff -a), or set spec.host.swap: allow",
+		return failure(remedy.Do("disable swap on the container's host machine (swapoff -a), or set spec.host.swap: allow"),
 			"this host is a container and cannot disable swap (%s) on the machine that runs it", strings.Join(now, ", "))
 	case m.container() || len(now)+len(boot) == 0:
 		return nil
 	}
-	return warning("no action needed, because swap will be disabled automatically and will stay off after reboots; to keep swap enabled, set spec.host.swap: allow",
+	return warning(remedy.Do("no action needed, because swap will be disabled automatically and will stay off after reboots").Then("to keep swap enabled, set spec.host.swap: allow"),
 		"swap is enabled on the host; active now: %s; activated at boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
 }
 

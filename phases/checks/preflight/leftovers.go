@@ -37,7 +37,7 @@ func staticPods(m machine) []Finding {
 	if len(files) == 0 || m.in.Adopting {
 		return nil
 	}
-	found := failure(remedy.Textf("list each static pod in spec.host.staticPods, and move the manifests out of %s", path.Dir(files[0])),
+	found := failure(remedy.Do("list each static pod in spec.host.staticPods, and move the manifests out of %s", path.Dir(files[0])),
 		"static pods come only from the spec, so these manifests would be ignored: %s", strings.Join(files, ", "))
 	if m.ours() {
 		found[0].Severity = SeverityWarning
@@ -52,7 +52,7 @@ func leftovers(m machine) []Finding {
 	if network.Of(m.spec().Network).Brought() {
 		out = append(bridge(m), overlapping(m)...)
 		if slices.ContainsFunc(m.report.Devices, func(d string) bool { return strings.HasPrefix(d, "cilium_") }) {
-			out = append(out, failure("reboot the host to remove them",
+			out = append(out, failure(remedy.Do("reboot the host to remove them"),
 				"Cilium's network devices and eBPF programs are still loaded and would intercept pod traffic")...)
 		}
 	}
@@ -67,7 +67,7 @@ func leftovers(m machine) []Finding {
 		file, arg := s[0], s[1]
 		have, want := m.report.Policies[file], cmp.Or(args[arg], "none")
 		if have != "" && !strings.EqualFold(have, want) {
-			out = append(out, failure(remedy.Textf("run on the host: rm %s", file),
+			out = append(out, failure(remedy.Do("run on the host").Run("rm", file),
 				"the kubelet cannot start with %s=%s, because %s still has the previous policy %q", arg, want, file, have)...)
 		}
 	}
@@ -82,7 +82,7 @@ func podRoutes(m machine) []Finding {
 	}
 	for _, route := range m.report.Routes {
 		if slices.ContainsFunc(n.PodCIDRs(), func(pods netip.Prefix) bool { return route.Bits() >= pods.Bits() && pods.Overlaps(route) }) {
-			return warning("if a previous CNI left the route, reboot the host; otherwise choose another spec.network.podCIDR",
+			return warning(remedy.Do("if a previous CNI left the route, reboot the host").Then("otherwise choose another spec.network.podCIDR"),
 				"the host has a route to %s, which is within spec.network.podCIDR %s and can make pods unreachable", route, n.PodCIDR)
 		}
 	}
@@ -94,7 +94,7 @@ func podRoutes(m machine) []Finding {
 func bridge(m machine) []Finding {
 	for _, n := range m.report.Nets {
 		if n.Interface == "cni0" && !m.ours() {
-			return failure("run on the host: ip link delete cni0",
+			return failure(remedy.Do("run on the host").Run("ip", "link", "delete", "cni0"),
 				"the bridge cni0 still has the address %s from another pod network, which would prevent pods from starting", n.Prefix)
 		}
 	}
@@ -110,10 +110,9 @@ func overlapping(m machine) []Finding {
 			if n.Interface == "cni0" || n.Prefix.IsSingleIP() || !slices.ContainsFunc(spec.ParseCIDRs(r[1]), n.Prefix.Overlaps) {
 				continue
 			}
-			do := remedy.Textf("run on the host: ip link delete %s; or, if the interface is needed, choose another spec.network.%s",
-				n.Interface, r[0])
+			do := remedy.Do("run on the host").Run("ip", "link", "delete", n.Interface).Then("or, if the interface is needed, choose another spec.network.%s", r[0])
 			if m.reachedBy(n.Interface) {
-				do = remedy.Textf("choose another spec.network.%s", r[0])
+				do = remedy.Do("choose another spec.network.%s", r[0])
 			}
 			out = append(out, failure(do, "interface %s is on the network %s, which overlaps spec.network.%s %s",
 				n.Interface, n.Prefix.Masked(), r[0], r[1])...)

@@ -42,13 +42,13 @@ func mounts(m machine) (out []Finding) {
 		seen[point] = true
 		runs := m.report.Running[dir.unit] != ""
 		f := Finding{Severity: SeverityWarning, Damage: true, Message: fmt.Sprintf("the file system for %s is not mounted, so %s on it is not visible", point, dir.content)}
-		mount := remedy.Textf("mount the disk at %s", point)
+		mount := remedy.Do("mount the disk at %s", point)
 		switch {
 		case runs && dir.unit == "etcd":
 			f.Message = fmt.Sprintf("etcd runs while the file system for %s is not mounted, so mounting it would hide the current data", point)
-			mount = remedy.Textf("stop etcd.service, move its data to the disk, and mount the disk at %s", point)
+			mount = remedy.Do("stop etcd.service, move its data to the disk, and mount the disk at %s", point)
 		case runs:
-			mount += ", and reboot the host"
+			mount = mount.Then("then reboot the host")
 		}
 		if dir.unit == "etcd" {
 			f.Unwaivable = !runs || m.in.Restores || m.in.Replaced == m.host.Name
@@ -56,9 +56,9 @@ func mounts(m machine) (out []Finding) {
 		if f.Unwaivable || !m.ours() {
 			f.Severity = SeverityError
 		}
-		action := remedy.Textf("%s; if the disk is dead, remove its entry from /etc/fstab or disable its mount unit instead", mount)
+		action := remedy.Join(mount, remedy.Do("if the disk is dead, remove its entry from /etc/fstab or disable its mount unit instead"))
 		if slices.Contains(m.report.MissingMounts.Undeclared, point) {
-			action = remedy.Textf("%s; to keep it mounted, add it to /etc/fstab; if the disk is dead or no longer used, delete its line in %s instead", mount, observe.UndeclaredMounts)
+			action = remedy.Join(mount, remedy.Do("to keep it mounted, add it to /etc/fstab").Then("if the disk is dead or no longer used, delete its line in %s instead", observe.UndeclaredMounts))
 		}
 		out = append(out, f.With(&remedy.Repair{Action: action}))
 	}
@@ -80,6 +80,7 @@ func Covered(host string, cover observe.CoveringMount) []Finding {
 	}
 	f := Finding{Host: host, Check: MountsCheck, Severity: SeverityError, Damage: true, Unwaivable: true,
 		Message: fmt.Sprintf("the mount at %s covers etcd's data, which was last written on %s UTC", cover.Point, cover.Written.Format(time.DateTime))}
-	return []Finding{f.With(&remedy.Repair{Action: remedy.Textf(
-		"unmount %s, and disable any /etc/fstab entry or mount unit for it; to use that disk, stop etcd.service and copy the data there before you mount it again; if the covered data is obsolete, move it away instead", cover.Point)})}
+	return []Finding{f.With(&remedy.Repair{Action: remedy.Do("unmount %s, and disable any /etc/fstab entry or mount unit for it", cover.Point).
+		Then("to use that disk, stop etcd.service and copy the data there before you mount it again").
+		Then("if the covered data is obsolete, move it away instead")})}
 }

@@ -18,7 +18,7 @@ const maxHostname = 64
 // inventory, so a host that has another name only gets a warning, and only before it is ours.
 func hostname(in Input) []Finding {
 	name := func(m machine) string { return strings.ToLower(m.report.Hostname) }
-	out := shared(in, name, "host name", "give each host a unique hostname: hostnamectl set-hostname NAME")
+	out := shared(in, name, "host name", remedy.Do("give each host a unique hostname").Run("hostnamectl", "set-hostname", "NAME"))
 	for m := range in.machines() {
 		short, _, _ := strings.Cut(name(m), ".")
 		if m.ours() || len(m.host.Name) > maxHostname || slices.Contains([]string{name(m), short}, m.host.Name) {
@@ -26,7 +26,7 @@ func hostname(in Input) []Finding {
 		}
 		out = append(out, Finding{Host: m.host.Name, Severity: SeverityWarning,
 			Message: fmt.Sprintf("the hostname %q differs from the name that the node will have, %s", m.report.Hostname, m.host.Name),
-			Remedy:  remedy.Textf("optionally run: hostnamectl set-hostname %s", m.host.Name)})
+			Remedy:  remedy.Do("optionally run").Run("hostnamectl", "set-hostname", m.host.Name)})
 	}
 	return out
 }
@@ -34,7 +34,7 @@ func hostname(in Input) []Finding {
 // machineID: nodes with one machine id look like one machine to storage and monitoring; clones
 // of one image have it.
 func machineID(in Input) []Finding {
-	const do = "generate a new ID: rm -f /etc/machine-id /var/lib/dbus/machine-id && systemd-machine-id-setup; then reboot"
+	var do = remedy.Do("generate a new ID").RunScript("rm -f /etc/machine-id /var/lib/dbus/machine-id && systemd-machine-id-setup").Then("then reboot")
 	var out []Finding
 	for m := range in.machines() {
 		if id := m.report.MachineID; id == "" || id == "uninitialized" {
@@ -46,7 +46,7 @@ func machineID(in Input) []Finding {
 }
 
 // shared finds values that several hosts have; the empty value is none.
-func shared(in Input, value func(machine) string, what string, do remedy.Text) []Finding {
+func shared(in Input, value func(machine) string, what string, do remedy.Steps) []Finding {
 	owners := map[string][]string{}
 	for m := range in.machines() {
 		owners[value(m)] = append(owners[value(m)], m.host.Name)
@@ -71,7 +71,7 @@ func resolver(m machine) []Finding {
 	file, ok := m.report.Resolver()
 	lines := m.report.ResolvConf[file]
 	if !ok && m.report.NoResolvConf { // The kubelet reads the file even if the spec lists name servers.
-		found := failure("restore the file, or start the service that writes it", "%s is missing or is a broken link, so no pod can start", file)
+		found := failure(remedy.Do("restore the file, or start the service that writes it"), "%s is missing or is a broken link, so no pod can start", file)
 		found[0].Layer = finding.Network
 		return found
 	}
@@ -83,18 +83,18 @@ func resolver(m machine) []Finding {
 		out = unreachableServers(m, file, observe.Servers(lines))
 	}
 	if n := len(observe.Servers(lines)); n > maxNameservers {
-		out = append(out, warning("list at most three name servers", "%s lists %d name servers; only the first %d are used", file, n, maxNameservers)...)
+		out = append(out, warning(remedy.Do("list at most three name servers"), "%s lists %d name servers; only the first %d are used", file, n, maxNameservers)...)
 	}
 	out = append(out, searchDomains(m, file, lines)...)
 	for _, domain := range m.report.Wildcards {
-		out = append(out, warning("remove the domain from the resolver's configuration, or remove the wildcard record from DNS",
+		out = append(out, warning(remedy.Do("remove the domain from the resolver's configuration, or remove the wildcard record from DNS"),
 			"the search domain %s has a wildcard record, so DNS lookups of nonexistent names would succeed in pods", domain)...)
 	}
 	return out
 }
 
 func unusable(file string, servers []string) []Finding {
-	const do = "set spec.network.upstreamDNS to real name servers, or configure them on the host"
+	var do = remedy.Do("set spec.network.upstreamDNS to real name servers, or configure them on the host")
 	if len(servers) == 0 {
 		return failure(do, "%s lists no name server: cluster DNS would have no upstream server", file)
 	}
@@ -122,11 +122,11 @@ func searchDomains(m machine, file string, lines []string) []Finding {
 }
 
 // elsewhere keeps apart a file's search domain and the cluster's domain. Pods that run keep the latter.
-func elsewhere(in Input, file string) remedy.Text {
+func elsewhere(in Input, file string) remedy.Steps {
 	if slices.ContainsFunc(in.Inventory.ControlPlanes(), func(h inventory.Host) bool { return in.Reports[h.Name].Domain != "" }) {
-		return remedy.Textf("remove the search domain from %s", file)
+		return remedy.Do("remove the search domain from %s", file)
 	}
-	return remedy.Textf("set another spec.network.clusterDomain, or remove the search domain from %s", file)
+	return remedy.Do("set another spec.network.clusterDomain, or remove the search domain from %s", file)
 }
 
 func domainName(s string) string { return strings.ToLower(strings.Trim(s, ".")) }

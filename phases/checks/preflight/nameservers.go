@@ -3,6 +3,8 @@ package preflight
 import (
 	"net/netip"
 	"strings"
+
+	"clusterctl/provision/remedy"
 )
 
 // unreachableServers warns about name servers that the host can use and its pods cannot. An IPv4 link-local server, as
@@ -24,5 +26,5 @@ func unreachableServers(m machine, file string, servers []string) []Finding {
 	if len(reasons) == 0 {
 		return nil
 	}
-	return warning("set spec.network.upstreamDNS to name servers that pods can reach", "%s lists name servers that pods cannot reach: %s", file, strings.Join(reasons, "; "))
+	return warning(remedy.Do("set spec.network.upstreamDNS to name servers that pods can reach"), "%s lists name servers that pods cannot reach: %s", file, strings.Join(reasons, "; "))
 }

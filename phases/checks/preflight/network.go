@@ -119,7 +119,7 @@ func ports(m machine) []Finding {
 		if program := m.report.Listeners[m.report.Listening[i]]; program != "" {
 			by = " by " + program
 		}
-		out = append(out, failure(remedy.Textf("stop the process that uses the port; find it with: ss -Hltnp sport = :%d", p.number),
+		out = append(out, failure(remedy.Do("stop the process that uses the port").Then("find it with").Run("ss", "-Hltnp", "sport", "=", fmt.Sprintf(":%d", p.number)),
 			"port %d is in use%s, and %s needs it", p.number, by, p.user)...)
 	}
 	return out
@@ -148,11 +148,11 @@ func firewall(m machine) []Finding {
 	case m.report.Firewall == "", managed && (!m.node() || len(network.Of(m.spec().Network).HostPorts) > 0):
 		return out
 	case managed:
-		return append(out, warning("open the ports of your CNI plugin between the nodes, or list them in spec.network.ports", "%s is active, and clusterctl opens only the Kubernetes and etcd ports", m.report.Firewall)...)
+		return append(out, warning(remedy.Do("open the ports of your CNI plugin between the nodes, or list them in spec.network.ports"), "%s is active, and clusterctl opens only the Kubernetes and etcd ports", m.report.Firewall)...)
 	}
 	found := closedPorts(m)
 	if facts.Firewalld || facts.UFW {
-		found[0].Remedy = remedy.Textf("to configure %[1]s automatically, set spec.host.%[1]s: manage; or %[2]s", m.report.Firewall, found[0].Remedy)
+		found[0].Remedy = remedy.Join(remedy.Do("to configure %[1]s automatically, set spec.host.%[1]s: manage", m.report.Firewall), found[0].Remedy.After("or "))
 	}
 	return append(out, found...)
 }
@@ -165,9 +165,9 @@ func managesUFW(m machine) bool {
 func firewalldZones(m machine) []Finding {
 	switch zones := m.report.FirewalldZones; {
 	case len(zones) == 0:
-		return failure("make sure that this command works on the host: firewall-cmd --list-all-zones", "firewalld is active, but its zones cannot be read")
+		return failure(remedy.Do("make sure that this command works on the host").Run("firewall-cmd", "--list-all-zones"), "firewalld is active, but its zones cannot be read")
 	case m.host.Role == inventory.ControlPlane && !linux.AdmitsAPIClients(zones):
-		return warning("to admit clients, add the port to their zone on the host and reload firewalld: firewall-cmd --permanent --zone=ZONE --add-port=6443/tcp",
+		return warning(remedy.Do("to admit clients, add the port to their zone on the host and reload firewalld").Run("firewall-cmd", "--permanent", "--zone=ZONE", "--add-port=6443/tcp"),
 			"firewalld's zones drop or reject other traffic, so only the cluster's hosts and pods will reach the API server")
 	}
 	return nil
@@ -176,11 +176,11 @@ func firewalldZones(m machine) []Finding {
 // closedPorts names the ports that the operator must open in the host's firewall.
 func closedPorts(m machine) []Finding {
 	if !m.node() {
-		return warning(remedy.Textf("allow these ports from the control-plane hosts and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
+		return warning(remedy.Do("allow these ports from the control-plane hosts and the other etcd hosts").Then("or disable the firewall").Run("systemctl", "disable", "--now", m.report.Firewall),
 			"%s is active and might block the other hosts from reaching %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
-	return warning(remedy.Textf("allow these ports from the cluster's hosts, and allow all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
-		m.spec().Network.PodCIDR, m.report.Firewall),
+	return warning(remedy.Do("allow these ports from the cluster's hosts, and allow all traffic from the pod CIDR %s", m.spec().Network.PodCIDR).
+		Then("or disable the firewall").Run("systemctl", "disable", "--now", m.report.Firewall),
 		"%s is active and might block the other hosts from reaching %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 }
 
@@ -214,10 +214,9 @@ func droppingChains(m machine, pods netip.Prefix) []Finding {
 			continue
 		}
 		const rule = "nft insert rule %[1]s %[2]s %[3]s %[4]s saddr %[5]s accept && nft insert rule %[1]s %[2]s %[3]s %[4]s daddr %[5]s accept"
-		do := remedy.Textf("add these firewall rules on the host and make them persistent: "+rule,
-			c.Family, c.Table, c.Chain, family, pods)
+		do := remedy.Do("add these firewall rules on the host and make them persistent").RunScript(rule, c.Family, c.Table, c.Chain, family, pods.String())
 		if m.report.Firewall == "ufw" && c.Chain == "FORWARD" {
-			do = remedy.Textf("run on the host: ufw route allow from %[1]s && ufw route allow to %[1]s", pods)
+			do = remedy.Do("run on the host").RunScript("ufw route allow from %[1]s && ufw route allow to %[1]s", pods.String())
 		}
 		found := failure(do, "the firewall chain %s in table %s %s drops forwarded packets, including pod traffic", c.Chain, c.Family, c.Table)
 		if m.ours() && !surelyDrops(c) {
@@ -290,13 +289,15 @@ func openPorts(m machine) []string {
 // ruleset: Debian's own nftables.conf begins so, and each reload by Red Hat's unit. The rules for services and pods are
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
-	do := remedy.Text("edit the file to flush only the tables that it defines; even after that edit, do not restart nftables.service, because a restart flushes all rules; see docs/guides/networking.md")
+	do := remedy.Do("edit the file to flush only the tables that it defines").
+		Then("even after that edit, do not restart nftables.service, because a restart flushes all rules").
+		Then("see docs/guides/networking.md")
 	source := m.report.NFTFlush
 	switch source {
 	case "":
 		return nil
 	case observe.NFTUnit:
-		do = "override the unit's ExecReload= setting so that it does not flush the ruleset; for an example, see docs/guides/networking.md"
+		do = remedy.Do("override the unit's ExecReload= setting so that it does not flush the ruleset").Then("for an example, see docs/guides/networking.md")
 		source = "its ExecReload= command"
 	}
 	return warning(do, "a reload of nftables.service would remove the rules for Services and pods, because %s contains \"flush ruleset\"", source)
@@ -308,7 +309,7 @@ func podNetwork(m machine) []Finding {
 	pods := network.Of(m.spec().Network)
 	var out []Finding
 	for _, device := range m.report.Off {
-		out = append(out, failure(remedy.Textf("run on the host: ip link set %s up; then exclude the device from NetworkManager or other network managers", device),
+		out = append(out, failure(remedy.Do("run on the host").Run("ip", "link", "set", device, "up").Then("then exclude the device from NetworkManager or other network managers"),
 			"the pod network device %s is down", device)...)
 		if m.ours() && pods.Brought() { // up repairs it
 			out[len(out)-1].Severity = SeverityWarning
@@ -322,7 +323,7 @@ func podNetwork(m machine) []Finding {
 		if len(c.Plugins) > 0 {
 			calls = "which calls " + strings.Join(c.Plugins, ", ")
 		}
-		do := remedy.Textf("run on the host: mv %s %s.off", c.Path, c.Path)
+		do := remedy.Do("run on the host").Run("mv", c.Path, c.Path+".off")
 		out = append(out, failure(do, "%s (%s) would override the cluster's CNI configuration %s, because containerd loads the first file alphabetically",
 			c.Path, calls, path.Base(pods.ConfigPath))...)
 	}
@@ -337,7 +338,7 @@ func earlierCNIConfigs(m machine) (out []Finding) {
 	}
 	for _, c := range m.report.CNIConfigs {
 		if !slices.Contains(network.ForeignOf(n).Leftovers.Paths, c.Path) {
-			out = append(out, warning(remedy.Textf("run on the host: mv %s %s.off", c.Path, c.Path),
+			out = append(out, warning(remedy.Do("run on the host").Run("mv", c.Path, c.Path+".off"),
 				"pods that start before the DaemonSet %s has configured this node would join the network of %s", n.Agent(), c.Path)...)
 		}
 	}
@@ -359,6 +360,6 @@ func proxy(m machine) []Finding {
 	if len(m.report.Proxies) == 0 || m.ours() {
 		return out
 	}
-	const do = "no action needed, because containerd pulls images through the proxy, and the other components bypass it"
+	var do = remedy.Do("no action needed, because containerd pulls images through the proxy, and the other components bypass it")
 	return append(out, warning(do, "systemd sets an HTTP proxy for all services: %s", strings.Join(m.report.Proxies, ", "))...)
 }

@@ -40,7 +40,7 @@ var packages = map[string]packageNames{
 }
 
 // install says how to install commands on the host's distribution.
-func (m machine) install(commands ...string) remedy.Text {
+func (m machine) install(commands ...string) remedy.Steps {
 	var manager string
 	var names []string
 	for _, command := range commands {
@@ -53,23 +53,23 @@ func (m machine) install(commands ...string) remedy.Text {
 		case m.like("suse"):
 			manager, name = "zypper", p.suse
 		default:
-			return remedy.Textf("install the packages that provide %s", strings.Join(commands, ", "))
+			return remedy.Do("install the packages that provide %s", strings.Join(commands, ", "))
 		}
 		names = append(names, cmp.Or(name, "coreutils"))
 	}
 	slices.Sort(names)
-	return remedy.Textf("install on the host: %s install %s", manager, strings.Join(slices.Compact(names), " "))
+	return remedy.Do("install on the host").Run(manager, "install").Args(slices.Compact(names)...)
 }
 
 // installModules says how to get the kernel modules that cloud images omit.
-func (m machine) installModules() remedy.Text {
+func (m machine) installModules() remedy.Steps {
 	switch {
 	case m.like("ubuntu"):
-		return remedy.Textf("install the extra modules: apt-get install linux-modules-extra-%s", m.report.Kernel)
+		return remedy.Do("install the extra modules").Run("apt-get", "install", "linux-modules-extra-"+m.report.Kernel)
 	case m.like("debian"):
-		return remedy.Textf("install and boot the standard kernel: apt-get install linux-image-%s", m.report.Facts().Arch)
+		return remedy.Do("install and boot the standard kernel").Run("apt-get", "install", "linux-image-"+m.report.Facts().Arch)
 	case m.like("rhel", "fedora"):
-		return remedy.Textf("install the extra modules: dnf install kernel-modules-extra-%s", m.report.Kernel)
+		return remedy.Do("install the extra modules").Run("dnf", "install", "kernel-modules-extra-"+m.report.Kernel)
 	}
-	return "install and boot a kernel that has the module"
+	return remedy.Do("install and boot a kernel that has the module")
 }

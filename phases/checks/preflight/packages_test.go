@@ -17,7 +17,7 @@ func TestRemediesNameTheDistributionsPackages(t *testing.T) {
 		{"void", "", "install the packages that provide dd, ip, df", "install and boot a kernel that has the module"},
 	} {
 		m := machine{report: observe.Report{Arch: "x86_64", Kernel: "6.8", OS: map[string]string{"ID": c.id, "ID_LIKE": c.like}}}
-		if commands, modules := m.install("dd", "ip", "df"), m.installModules(); string(commands) != c.commands || string(modules) != c.modules {
+		if commands, modules := m.install("dd", "ip", "df"), m.installModules(); commands.String() != c.commands || modules.String() != c.modules {
 			t.Errorf("%s: remedies are %q and %q", c.id, commands, modules)
 		}
 	}

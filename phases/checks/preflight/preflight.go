@@ -222,26 +222,16 @@ func perNode(look func(machine) []Finding) func(Input) []Finding {
 }
 
 // failure is one finding that stops the run.
-func failure(do remedy.Text, format string, args ...any) []Finding {
-	return []Finding{{Severity: SeverityError, Message: describe(format, args), Remedy: do}}
+func failure(do remedy.Steps, format string, args ...any) []Finding {
+	return []Finding{{Severity: SeverityError, Message: fmt.Sprintf(format, args...), Remedy: do}}
 }
 
 // warning is one finding that is shown only.
-func warning(do remedy.Text, format string, args ...any) []Finding {
-	return []Finding{{Severity: SeverityWarning, Message: describe(format, args), Remedy: do}}
-}
-
-// describe formats a message. Its string arguments may come from a host, so none may look like advice.
-func describe(format string, args []any) string {
-	for i, arg := range args {
-		if text, ok := arg.(string); ok {
-			args[i] = remedy.Quote(text)
-		}
-	}
-	return fmt.Sprintf(format, args...)
+func warning(do remedy.Steps, format string, args ...any) []Finding {
+	return []Finding{{Severity: SeverityWarning, Message: fmt.Sprintf(format, args...), Remedy: do}}
 }
 
 // repairable is failure with a repair.
 func repairable(r *remedy.Repair, format string, args ...any) []Finding {
-	return []Finding{failure("", format, args...)[0].With(r)}
+	return []Finding{failure(nil, format, args...)[0].With(r)}
 }

@@ -36,7 +36,9 @@ func good(t testing.TB) Input {
 		t.Fatal(err)
 	}
 	in := Input{Spec: s, Reports: map[string]observe.Report{}, Errors: map[string]error{}, Need: 400 << 20, Archs: []string{"amd64"}, ClusterUID: "uid-1", EtcdClusterID: "abc"}
-	in.IfLost = func(h inventory.Host) *remedy.Repair { return remedy.ReplaceHost("if it is lost", s.Path, h.Name) }
+	in.IfLost = func(h inventory.Host) *remedy.Repair {
+		return remedy.ReplaceHost(remedy.Do("if it is lost"), s.Path, h.Name)
+	}
 	for i, name := range []string{"cp1", "w1", "w2"} {
 		role := inventory.Worker
 		if i == 0 {

@@ -14,7 +14,7 @@ func enforcingSELinux(m machine) []Finding {
 	case !m.report.SELinux:
 		return nil
 	case !selinux.Managed(m.spec().Host, m.in.Format):
-		found = failure("set spec.host.selinux: manage, or make SELinux permissive on the host",
+		found = failure(remedy.Do("set spec.host.selinux: manage, or make SELinux permissive on the host"),
 			"SELinux is enforcing, and its policy prevents systemd from running binaries in %s", components.InstallDir)
 	case !facts.SELinuxTools:
 		found = failure(m.install("semodule"), "SELinux is enforcing, and the host lacks semodule or restorecon")
@@ -29,9 +29,9 @@ func enforcingSELinux(m machine) []Finding {
 	return found
 }
 
-func installContainerPolicy(m machine) remedy.Text {
+func installContainerPolicy(m machine) remedy.Steps {
 	if m.like("debian") {
-		return "install the package selinux-policy-default on the host, and enable its modules container and docker"
+		return remedy.Do("install the package selinux-policy-default on the host, and enable its modules container and docker")
 	}
-	return "install the package container-selinux on the host"
+	return remedy.Do("install the package container-selinux on the host")
 }

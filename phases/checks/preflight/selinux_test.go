@@ -36,7 +36,7 @@ func TestSELinuxIsRefusedOnlyWithoutAContainerPolicy(t *testing.T) {
 			onW1(func(r *observe.Report) { r.Running = map[string]string{"kubelet": "v1.37.4"} })(in)
 		}, w1Warning("selinux")},
 	})
-	if got := installContainerPolicy(machine{report: observe.Report{OS: map[string]string{"ID": "rhel"}}}); got != "install the package container-selinux on the host" {
+	if got := installContainerPolicy(machine{report: observe.Report{OS: map[string]string{"ID": "rhel"}}}); got.String() != "install the package container-selinux on the host" {
 		t.Errorf("Red Hat's remedy is %q", got)
 	}
 }

@@ -94,7 +94,7 @@ func TestFirewalldWarnsIfNoClientReachesTheAPI(t *testing.T) {
 	} {
 		var m machine
 		m.host.Role, m.report.FirewalldZones = inventory.ControlPlane, []components.FirewalldZone{drop, pods, tt.other}
-		if found := firewalldZones(m); (len(found) > 0) != tt.warns || tt.warns && found[0].Remedy != advice {
+		if found := firewalldZones(m); (len(found) > 0) != tt.warns || tt.warns && found[0].Remedy.String() != advice {
 			t.Errorf("%s: findings %v", tt.other.Name, found)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 // operatingSystem: any Linux may do; the tests run on Debian 12.
 func operatingSystem(m machine) []Finding {
 	if m.report.OSType != "Linux" {
-		return failure("use a Linux host with systemd", "the host does not run Linux (detected kernel: %s)", cmp.Or(m.report.OSType, "unknown"))
+		return failure(remedy.Do("use a Linux host with systemd"), "the host does not run Linux (detected kernel: %s)", cmp.Or(m.report.OSType, "unknown"))
 	}
 	if m.like("debian") {
 		return nil
@@ -29,9 +29,9 @@ func operatingSystem(m machine) []Finding {
 		name = m.report.OS["ID"]
 	}
 	if name == "" {
-		return warning("check that /etc/os-release exists", "cannot identify the Linux distribution from /etc/os-release")
+		return warning(remedy.Do("check that /etc/os-release exists"), "cannot identify the Linux distribution from /etc/os-release")
 	}
-	return warning("try a non-production host first; see docs/reference/support-matrix.md", "clusterctl is not tested on %s", name)
+	return warning(remedy.Do("try a non-production host first").Then("see docs/reference/support-matrix.md"), "clusterctl is not tested on %s", name)
 }
 
 // architecture: the host's processor is one that there is a bundle for.
@@ -42,10 +42,10 @@ func architecture(m machine) []Finding {
 	}
 	built := strings.Join(m.in.Archs, " and ")
 	if own != "" && slices.Contains(release.Architectures(), own) {
-		return failure(remedy.Textf("build a bundle for this architecture: clusterctl bundle build --kubernetes %s --arch %s", m.in.Spec.Spec.Kubernetes.Version, own),
+		return failure(remedy.Do("build a bundle for this architecture").Run("clusterctl", "bundle", "build", "--kubernetes", m.in.Spec.Spec.Kubernetes.Version, "--arch", own),
 			"the host's architecture is %s, but bundles exist only for %s", own, built)
 	}
-	return failure(remedy.Textf("use hosts with architecture %s", strings.Join(release.Architectures(), " or ")),
+	return failure(remedy.Do("use hosts with architecture %s", strings.Join(release.Architectures(), " or ")),
 		"the host's architecture (%s) is not supported", orNone(own))
 }
 
@@ -55,9 +55,9 @@ const minSystemd = 245
 func systemd(m machine) []Finding {
 	switch r := m.report; {
 	case r.Init != "systemd":
-		return failure("use a host that runs systemd; in a container, systemd must be the first process", "process 1 is %s, not systemd", orNone(r.Init))
+		return failure(remedy.Do("use a host that runs systemd").Then("in a container, systemd must be the first process"), "process 1 is %s, not systemd", orNone(r.Init))
 	case r.Systemd < minSystemd:
-		return failure("upgrade the operating system", "systemd %d is too old: %d or newer is needed", r.Systemd, minSystemd)
+		return failure(remedy.Do("upgrade the operating system"), "systemd %d is too old: %d or newer is needed", r.Systemd, minSystemd)
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func runtimeClasses(m machine) []Finding {
 			comes = len(kubernetes.RegistrationTaints(node)) == 0
 		}
 		if program := r.Program(); comes && program != "" && !slices.Contains(m.report.Programs, program) {
-			out = append(out, warning(remedy.Textf("install the binary, or set a nodeSelector for %s in spec.runtimeClasses", r.Name),
+			out = append(out, warning(remedy.Do("install the binary, or set a nodeSelector for %s in spec.runtimeClasses", r.Name),
 				"pods that use RuntimeClass %s cannot start: the binary %s is missing", r.Name, program)...)
 		}
 	}
@@ -112,7 +112,7 @@ type kernelNeed struct {
 	feature string
 	wanted  bool
 	least   string
-	remedy  remedy.Text
+	remedy  remedy.Steps
 }
 
 func kernelNeeds(m machine) []kernelNeed {
@@ -121,10 +121,10 @@ func kernelNeeds(m machine) []kernelNeed {
 	return []kernelNeed{
 		// kube-proxy, pkg/proxy/nftables: refuses older kernels.
 		{"kube-proxy's nftables mode", components.ServicesOf(m.spec().Network).NFTables, "5.13",
-			"upgrade the kernel, or set spec.network.kubeProxy: iptables, which disables NetworkPolicy enforcement by default"},
-		{"the pod network " + foreign.Name, foreign.Name != "" && !backported && (!m.ours() || m.spec().Network.IsPreset()), cmp.Or(foreign.Kernel, "0"), "upgrade the operating system"},
+			remedy.Do("upgrade the kernel, or set spec.network.kubeProxy: iptables, which disables NetworkPolicy enforcement by default")},
+		{"the pod network " + foreign.Name, foreign.Name != "" && !backported && (!m.ours() || m.spec().Network.IsPreset()), cmp.Or(foreign.Kernel, "0"), remedy.Do("upgrade the operating system")},
 		// kubeadm's system validator accepts 4.19 and later, and RHEL 8's 4.18.
-		{"Kubernetes", true, "4.18", "upgrade the operating system"},
+		{"Kubernetes", true, "4.18", remedy.Do("upgrade the operating system")},
 	}
 }
 
@@ -138,7 +138,7 @@ func upstream(text string) (*version.Version, error) {
 func kernel(m machine) []Finding {
 	have, err := upstream(m.report.Kernel)
 	if err != nil {
-		return warning("compare the output of uname -r with docs/reference/support-matrix.md", "cannot parse the kernel version %q", m.report.Kernel)
+		return warning(remedy.Do("compare the output of uname -r with docs/reference/support-matrix.md"), "cannot parse the kernel version %q", m.report.Kernel)
 	}
 	for _, n := range kernelNeeds(m) {
 		if n.wanted && have.LessThan(version.Must(version.NewVersion(n.least))) {
@@ -157,7 +157,7 @@ func isRuntime(path string) bool {
 // distribution or Docker brought would lose its containers to ours.
 func runtimes(m machine) []Finding {
 	if len(m.report.Mirrors) > 0 { // containerd runs then, and nodes are never Ready (containerd, internal/cri/config: ValidateImageConfig)
-		return failure("move the mirror settings to spec.registries",
+		return failure(remedy.Do("move the mirror settings to spec.registries"),
 			"containerd rejects the deprecated registry mirror settings in %s", strings.Join(m.report.Mirrors, ", "))
 	}
 	if m.report.Identity.UID != "" || m.ours() {
@@ -168,7 +168,7 @@ func runtimes(m machine) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	return failure("remove the packages (containerd, containerd.io, docker-ce, docker.io) with their data in /var/lib/containerd, or use another host",
+	return failure(remedy.Do("remove the packages (containerd, containerd.io, docker-ce, docker.io) with their data in /var/lib/containerd, or use another host"),
 		"the host already has a container runtime: %s", strings.Join(found, ", "))
 }
 
@@ -187,13 +187,13 @@ func cgroupVersion(m machine) []Finding {
 	}
 	kubernetes := m.spec().Kubernetes.Version
 	if m.container() {
-		return warning("no action needed for testing; production hosts should use cgroup v2", "the host uses cgroup v1, and the kubelet is configured to accept it")
+		return warning(remedy.Do("no action needed for testing").Then("production hosts should use cgroup v2"), "the host uses cgroup v1, and the kubelet is configured to accept it")
 	}
 	have, err := version.NewSemver(kubernetes)
 	if err == nil && have.Core().LessThan(version.Must(version.NewVersion(refusesV1))) {
-		return warning("boot with systemd.unified_cgroup_hierarchy=1 before you upgrade to Kubernetes "+refusesV1, "the host uses cgroup v1, which will block a future upgrade to Kubernetes %s", refusesV1)
+		return warning(remedy.Do("boot with systemd.unified_cgroup_hierarchy=1 before you upgrade to Kubernetes %s", refusesV1), "the host uses cgroup v1, which will block a future upgrade to Kubernetes %s", refusesV1)
 	}
-	return failure("boot the host with systemd.unified_cgroup_hierarchy=1; or, to configure the kubelet to accept cgroup v1, set "+ignoreField+": [cgroup]",
+	return failure(remedy.Do("boot the host with systemd.unified_cgroup_hierarchy=1").Then("or, to configure the kubelet to accept cgroup v1, set %s: [cgroup]", ignoreField),
 		"the host uses cgroup v1, which the kubelet of Kubernetes %s rejects by default", kubernetes)
 }
 
@@ -202,9 +202,9 @@ func cgroupControllers(m machine) []Finding {
 	if len(missing) == 0 {
 		return nil
 	}
-	do := remedy.Text("enable them on the kernel command line (for example, cgroup_enable=memory) and reboot")
+	do := remedy.Do("enable them on the kernel command line (for example, cgroup_enable=memory) and reboot")
 	if m.container() {
-		do = "this host is a container, so delegate these controllers from the machine that runs the container"
+		do = remedy.Do("this host is a container, so delegate these controllers from the machine that runs the container")
 	}
 	return failure(do, "cgroup controllers are missing: %s", strings.Join(missing, ", "))
 }

@@ -17,6 +17,7 @@ import (
 	"clusterctl/components/vip"
 	"clusterctl/phases/model/plan"
 	"clusterctl/pki"
+	"clusterctl/provision/remedy"
 )
 
 // fileReaders compare the live content of a file with the desired one, by its path.
@@ -50,7 +51,7 @@ const apiClients = "kubeconfigs, pipelines and other clients that connect to it"
 func apiNames(live, want []byte) (out []Withdrawal) {
 	for _, name := range without(certificateNames(live), certificateNames(want)) {
 		out = append(out, Withdrawal{What: name + " in the API's certificate", Unseen: apiClients, APIName: name,
-			Remedy: "to keep it valid, add it to spec.controlPlane.certSANs"})
+			Remedy: remedy.Do("to keep it valid, add it to spec.controlPlane.certSANs")})
 	}
 	return out
 }

@@ -21,9 +21,9 @@ import (
 // Withdrawal is a name, label, class, audience, range or permission that will no longer work.
 type Withdrawal struct {
 	What   string
-	Users  []string    // that the API shows
-	Unseen string      // the kind of users that it cannot show; may be empty
-	Remedy remedy.Text // how to keep it; may be empty
+	Users  []string     // that the API shows
+	Unseen string       // the kind of users that it cannot show; may be empty
+	Remedy remedy.Steps // how to keep it; may be empty
 	// APIName is set if What is a name or address of the API, whose clients are cut off.
 	APIName string
 }
@@ -66,7 +66,7 @@ type finder struct {
 func withUsers(w Withdrawal, users []string, err error) Withdrawal {
 	w.Users = slices.Compact(slices.Sorted(slices.Values(users)))
 	if err != nil {
-		w.Unseen, w.Remedy = "who uses it ("+err.Error()+")", ""
+		w.Unseen, w.Remedy = "who uses it ("+err.Error()+")", nil
 	}
 	return w
 }

@@ -144,7 +144,7 @@ func (f *finder) fromNodes(ctx context.Context) []Withdrawal {
 		names = append(names[:most], "others")
 	}
 	return []Withdrawal{withUsers(Withdrawal{What: strings.Join(names, ", "),
-		Remedy: "new pods of these workloads will match no node, so change their node selectors and tolerations first"}, users, errors.Join(err, unread))}
+		Remedy: remedy.Do("new pods of these workloads will match no node, so change their node selectors and tolerations first")}, users, errors.Join(err, unread))}
 }
 
 // fromPlacement finds the bundled workloads whose new node selector or tolerations match no node.
@@ -160,7 +160,7 @@ func (f *finder) fromPlacement() (out []Withdrawal) {
 		}
 		if s.Verb == plan.Update && !slices.ContainsFunc(f.NodesAfter, accepts) {
 			out = append(out, Withdrawal{What: "all nodes", Users: []string{m.Title()},
-				Remedy: remedy.Textf("its new pods will match no node, so correct the nodeSelector or the tolerations in %s", m.PodSettings)})
+				Remedy: remedy.Do("its new pods will match no node, so correct the nodeSelector or the tolerations in %s", m.PodSettings)})
 		}
 	}
 	return out

@@ -37,7 +37,7 @@ type Target struct {
 	Ports     []Pod
 	VXLANPort int // 0 for the default
 	// Advice is the remedy for a pod that cannot be reached. It may be empty.
-	Advice remedy.Text
+	Advice remedy.Steps
 }
 
 // Pod is something in the pod network that accepts connections, and the host where it runs.
@@ -146,7 +146,7 @@ func askPod(ctx context.Context, h host.Host, p Pod, t Target) error {
 		return fill(ctx, h, p, cmp.Or(t.VXLANPort, components.VXLANPort))
 	}
 	err := about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", p.Name, p.Host, p.Address), connect(ctx, h, p.Address))
-	if err != nil && t.Advice != "" {
+	if err != nil && len(t.Advice) > 0 {
 		return &remedy.Error{Err: err, Remedy: t.Advice}
 	}
 	return err
@@ -160,7 +160,7 @@ func askPort(ctx context.Context, h host.Host, k Pod) error {
 		return nil
 	}
 	return about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", k.Name, k.Host, k.Address),
-		remedy.With(silence(ctx, err), "check that TCP port %d on %s is reachable from %s", k.Address.Port(), k.Host, h.Name()))
+		remedy.With(silence(ctx, err), remedy.Do("check that TCP port %d on %s is reachable from %s", k.Address.Port(), k.Host, h.Name())))
 }
 
 // fill connects, and sends a greeting that takes several packets of full size: small ones pass where the way carries less
@@ -169,7 +169,7 @@ func fill(ctx context.Context, h host.Host, p Pod, vxlanPort int) error {
 	unreachable := fmt.Sprintf("cannot reach %s (%s) over the pod network", p.Host, p.Address)
 	conn, err := h.Dial(ctx, "tcp", p.Address.String())
 	if errors.Is(err, context.DeadlineExceeded) { // a refusal has come from there
-		return remedy.With(tunnelTimeout{about(ctx, unreachable, err)}, "check that UDP port %d (VXLAN) is open between the hosts; on VMware with NSX, change spec.network.vxlanPort", vxlanPort)
+		return remedy.With(tunnelTimeout{about(ctx, unreachable, err)}, remedy.Do("check that UDP port %d (VXLAN) is open between the hosts", vxlanPort).Then("on VMware with NSX, change spec.network.vxlanPort"))
 	}
 	if err != nil {
 		return about(ctx, unreachable, err)
@@ -182,7 +182,7 @@ func fill(ctx context.Context, h host.Host, p Pod, vxlanPort int) error {
 	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: protocols}).HandshakeContext(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return remedy.With(fmt.Errorf("full-size packets to %s (%s) are lost on the pod network, but small ones arrive; the path MTU may be lower than the hosts' interface MTU", p.Host, p.Address),
-			"lower spec.network.mtu or the MTU of all hosts, then reboot the hosts")
+			remedy.Do("lower spec.network.mtu or the MTU of all hosts, then reboot the hosts"))
 	}
 	return about(ctx, unreachable, err)
 }

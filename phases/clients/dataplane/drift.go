@@ -54,7 +54,7 @@ func (d Diagnosis) Explain(ctx context.Context, faults map[string][]error) error
 	for _, h := range d.Hosts {
 		faults[h.Name] = slices.DeleteFunc(faults[h.Name], tunnelSilent)
 		if found, ok := drift[h.Name]; ok {
-			cause := remedy.Up("repair the pod network", d.SpecPath).For(fmt.Errorf("pod network: %s", cmp.Or(found.Daemon, found.Bridge)))
+			cause := remedy.Up(remedy.Do("repair the pod network"), d.SpecPath).For(fmt.Errorf("pod network: %s", cmp.Or(found.Daemon, found.Bridge)))
 			faults[h.Name] = slices.Insert(faults[h.Name], 0, cause)
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/phases/clients/kube"
-	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -90,7 +89,7 @@ func (h *handover) detach(ctx context.Context, d *appsv1.Deployment) error {
 	}
 	err = kube.Detach(ctx, h.api, h.pod, d)
 	if errors.Is(err, kube.ErrMutated) || apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsInternalError(err) {
-		return h.fallBack(ctx, "its replacement cannot be started first: "+remedy.Quote(err.Error()))
+		return h.fallBack(ctx, "its replacement cannot be started first: "+err.Error())
 	}
 	h.wait(ctx, starting, 0, "its replacement has not been created")
 	return err
@@ -175,7 +174,7 @@ func (h *handover) awaitCreation(ctx context.Context) error {
 			if strings.Contains(c.Message, "exceeded quota") { // The condition has no code for this.
 				return h.fallBack(ctx, "its replacement exceeds a ResourceQuota")
 			}
-			h.hopeless = h.wait(ctx, failing, retryTime, "its replacement cannot be created: "+remedy.Quote(c.Message))
+			h.hopeless = h.wait(ctx, failing, retryTime, "its replacement cannot be created: "+c.Message)
 			return nil
 		}
 	}

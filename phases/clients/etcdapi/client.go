@@ -113,7 +113,7 @@ func newClient(ctx context.Context, dial Dial, cred Credentials) (*clientv3.Clie
 		TLS: config,
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return dial(ctx, "tcp", "127.0.0.1:2379")
-		}), grpc.WithConnectParams(params), grpc.WithChainUnaryInterceptor(quoteAnswer), grpc.WithChainStreamInterceptor(quoteStream)},
+		}), grpc.WithConnectParams(params)},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("etcd client: %w", err)

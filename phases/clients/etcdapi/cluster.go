@@ -240,7 +240,7 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 		return fmt.Errorf("%w; %w", ErrDisconnected, err)
 	}
 	if unhealthy && ctx.Err() == nil {
-		return remedy.With(err, "retry when all etcd members are healthy")
+		return remedy.With(err, remedy.Do("retry when all etcd members are healthy"))
 	}
 	return err
 }
@@ -375,5 +375,5 @@ func (c *Cluster) Corrupt(ctx context.Context) ([]uint64, error) {
 	if len(errs) > 1 {
 		err = &attemptsError{cause: errs[0], all: err}
 	}
-	return nil, remedy.With(fmt.Errorf("cannot list etcd alarms: %w", err), "retry when all etcd members are healthy")
+	return nil, remedy.With(fmt.Errorf("cannot list etcd alarms: %w", err), remedy.Do("retry when all etcd members are healthy"))
 }

@@ -11,20 +11,20 @@ import (
 // JudgeSpace returns what a member's alarms and database size mean. Status, doctor and the plan of an upgrade share it.
 // quota is 0 if it is unknown.
 func JudgeSpace(specPath, member string, alarms []string, size, quota int64) (out []finding.Finding) {
-	add := func(severity finding.Severity, message string, r *remedy.Repair, more ...remedy.Text) {
+	add := func(severity finding.Severity, message string, r *remedy.Repair, more ...remedy.Steps) {
 		out = append(out, finding.Finding{Host: member, Check: "etcd-space", Severity: severity, Message: message, Scope: finding.Scope{Layer: finding.Etcd}}.With(r, more...))
 	}
 	defrag := remedy.Clusterctl("etcd defrag", specPath)
 	for _, alarm := range alarms {
 		if alarm = strings.TrimSpace(alarm); LacksSpace(alarm) {
-			add(finding.SeverityError, "etcd is full and rejects writes ("+alarm+")", remedy.Run(remedy.Defragment, "reclaim space", defrag))
+			add(finding.SeverityError, "etcd is full and rejects writes ("+alarm+")", remedy.Run(remedy.Defragment, remedy.Do("reclaim space"), defrag))
 		} else {
 			add(finding.SeverityError, "etcd reports a problem: "+alarm, nil, ReadLog(specPath, member))
 		}
 	}
 	if quota > 0 && size > quota*8/10 {
 		add(finding.SeverityWarning, fmt.Sprintf("the database uses %d%% of its quota; etcd rejects writes when the quota is full", size*100/quota),
-			remedy.Run(remedy.Defragment, "raise spec.etcd.quota, or free unused space", defrag))
+			remedy.Run(remedy.Defragment, remedy.Do("raise spec.etcd.quota, or free unused space"), defrag))
 	}
 	return out
 }
@@ -33,6 +33,6 @@ func JudgeSpace(specPath, member string, alarms []string, size, quota int64) (ou
 func LacksSpace(alarm string) bool { return strings.Contains(alarm, "NOSPACE") }
 
 // ReadLog is the advice for a member with an unknown problem.
-func ReadLog(specPath, member string) remedy.Text {
-	return remedy.Textf("read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", specPath, member)
+func ReadLog(specPath, member string) remedy.Steps {
+	return remedy.Do("read the etcd log").Run("clusterctl", "ssh", specPath, member, "--root", "--", "journalctl", "--unit", "etcd", "--lines", "50")
 }

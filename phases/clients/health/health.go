@@ -31,6 +31,8 @@ type Condition struct {
 	Ignored func(err error) bool
 	// Explain says more when the time is over, such as a unit's last log lines. May be nil.
 	Explain func(ctx context.Context) string
+	// Remedy returns the steps for a condition that did not hold. May be nil.
+	Remedy func(ctx context.Context) remedy.Steps
 }
 
 const (
@@ -89,7 +91,7 @@ func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 		case !errors.Is(err, context.DeadlineExceeded):
 			reason = err
 		case time.Now().After(deadline): // the last response says more than a check that timed out
-			err = cmp.Or(reason, remedy.With(unanswered(err), "if the hosts are slow, raise spec.host.timeoutScale"))
+			err = cmp.Or(reason, remedy.With(unanswered(err), remedy.Do("if the hosts are slow, raise spec.host.timeoutScale")))
 		}
 		if err == nil && good.IsZero() {
 			good = time.Now()
@@ -157,14 +159,19 @@ func (c Condition) over(ctx context.Context, err error, doubted *time.Time, dead
 	return nil
 }
 
+// explained adds the details and the remedy of a condition to the reason why it did not hold.
 func explained(ctx context.Context, c Condition, err error) error {
-	if c.Explain == nil {
-		return err
-	}
 	ctx, cancel := timescale.WithTimeout(ctx, limit)
 	defer cancel()
-	if text := c.Explain(ctx); text != "" {
-		return fmt.Errorf("%w\n%s", err, text)
+	if c.Explain != nil {
+		if text := c.Explain(ctx); text != "" {
+			err = fmt.Errorf("%w\n%s", err, text)
+		}
+	}
+	if c.Remedy != nil {
+		if steps := c.Remedy(ctx); len(steps) > 0 {
+			err = remedy.With(err, steps)
+		}
 	}
 	return err
 }

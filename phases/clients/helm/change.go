@@ -103,7 +103,7 @@ func (r *renderer) checkOwners(objects []resource.Manifest, live liveObjects) er
 	for _, m := range objects {
 		if o := live[m.Key()]; o != nil && !kube.Owned(o) && kube.ReleaseOf(o) != "" && kube.ReleaseOf(o) != r.release.Title() {
 			return &ChartError{r.release.Name, r.release.Source, remedy.With(fmt.Errorf("%s belongs to Helm release %s", m.Title(), kube.ReleaseOf(o)),
-				"to adopt that release, use its name and namespace in the spec")}
+				remedy.Do("to adopt that release, use its name and namespace in the spec"))}
 		}
 	}
 	return nil

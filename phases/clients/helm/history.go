@@ -130,7 +130,7 @@ func (h history) closeInterrupted(api *kube.Client, r resource.Release, now time
 	last := h[0]
 	if until := last.Info.LastDeployed.Add(r.Timeout); !ours(last) && now.Before(until) {
 		return remedy.With(fmt.Errorf("another tool is deploying revision %d of this Helm release", last.Version),
-			"wait for that tool to finish; if that tool was interrupted, run the same command again after %s", until.UTC().Format(time.RFC3339))
+			remedy.Do("wait for that tool to finish").Then("if that tool was interrupted, run the same command again after %s", until.UTC().Format(time.RFC3339)))
 	}
 	status := common.StatusFailed
 	if last.Info.Status == common.StatusUninstalling { // its delete hooks have run, so the install hooks must run again

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	release "helm.sh/helm/v4/pkg/release/v1"
@@ -100,7 +101,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	c, err := charts.decide(ctx)
 	failure, failed := errors.AsType[*ChartError](err)
 	if failed && p.mayRenderLater(charts, c) {
-		c.why += "; not previewed, because the chart may depend on earlier steps of this plan; Helm reported: " + remedy.Cite(strings.TrimSpace(failure.Err.Error()))
+		c.why += "; not previewed, because the chart may depend on earlier steps of this plan; Helm reported: " + strconv.Quote(strings.TrimSpace(failure.Err.Error()))
 		c.target, r.Unrendered, p.blind = rendering{}, true, true
 	} else if err != nil {
 		return err
@@ -196,7 +197,7 @@ func (p *planner) objects(r resource.Release, c change) ([]resource.Resource, er
 				other := slices.IndexFunc(p.addons, func(a addon.Addon) bool {
 					return slices.ContainsFunc(a.Objects, func(o resource.Resource) bool { return o.Key() == m.Key() })
 				})
-				return nil, remedy.With(fmt.Errorf("%s is defined both by this chart and by add-on %q", m.Title(), p.addons[other].Title), "remove one of the two definitions")
+				return nil, remedy.With(fmt.Errorf("%s is defined both by this chart and by add-on %q", m.Title(), p.addons[other].Title), remedy.Do("remove one of the two definitions"))
 			} else if p.earlier(m) == nil {
 				out = append(out, m)
 			}

@@ -40,7 +40,7 @@ func (r *renderer) guardSecrets(ctx context.Context, revision int, actual render
 	}
 	for _, m := range suspects { // a weak password can match a name by coincidence
 		if !slices.Contains(names(public.all()), m.Key().Name) {
-			return remedy.With(fmt.Errorf("the chart puts a secret value into an object's name (kind %s), which would expose the value in plans and logs", m.Object.GetKind()), "give the object another name")
+			return remedy.With(fmt.Errorf("the chart puts a secret value into an object's name (kind %s), which would expose the value in plans and logs", m.Object.GetKind()), remedy.Do("give the object another name"))
 		}
 	}
 	return nil

@@ -22,7 +22,6 @@ import (
 	"clusterctl/components/addon/source"
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/provision/remedy"
 )
 
 // ChartError reports that a chart cannot be used with its values. It contains no secret value.
@@ -143,7 +142,7 @@ func (r *renderer) render(ctx context.Context, revision int, funcs template.Func
 		err = r.guardSecrets(ctx, revision, out, err)
 	}
 	if err != nil {
-		return out, &ChartError{r.release.Name, r.release.Source, remedy.QuoteError(mask(source.Quiet(err), r.lookedUp))}
+		return out, &ChartError{r.release.Name, r.release.Source, mask(source.Quiet(err), r.lookedUp)}
 	}
 	return out, nil
 }

@@ -30,7 +30,7 @@ func checkSize(r resource.Release, target rendering) error {
 		return err
 	}
 	return remedy.With(fmt.Errorf("the release needs %d KiB in Helm's Secret, which holds at most %d KiB", (scale.bytes+1023)>>10, corev1.MaxSecretSize>>10),
-		"exclude large files with .helmignore, or move large objects to spec.addons.manifests")
+		remedy.Do("exclude large files with .helmignore, or move large objects to spec.addons.manifests"))
 }
 
 // secretScale measures the Secret that Helm's storage driver would create.

@@ -192,7 +192,7 @@ func (r *renderer) verify(ctx context.Context) ([]resource.Resource, error) {
 		return nil, err
 	}
 	if c.why != "" {
-		return nil, remedy.With(errors.New("the release is still out of date, probably because Helm could not save the new revision"), "run \"up\" again to continue")
+		return nil, remedy.With(errors.New("the release is still out of date, probably because Helm could not save the new revision"), remedy.Do("run \"up\" again to continue"))
 	}
 	var out []resource.Resource
 	for _, o := range slices.DeleteFunc(c.deployed.objects, selfDeleting) {

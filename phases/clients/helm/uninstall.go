@@ -162,7 +162,7 @@ func (in Installer) Uninstall(ctx context.Context, gone resource.NoObject) error
 			}
 			err = kube.Discreet(resource.Manifest{Private: true}, err) // the spec no longer says which values are secret
 			return remedy.With(fmt.Errorf("the Helm uninstall or its delete hook failed: %w", err),
-				"to skip the uninstall and its hooks, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
+				remedy.Do("to skip the uninstall and its hooks, delete Helm's record of the release, then run \"up\" again to delete its objects").Run("kubectl", "delete", "secret", "--namespace", r.release.Namespace, "--selector", "owner=helm,name="+r.release.Name))
 		}
 	}
 	return in.API.Forget(ctx, gone.Name)

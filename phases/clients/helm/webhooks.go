@@ -46,7 +46,8 @@ func (c *inventoryClient) awaitWebhooks(objects helmkube.ResourceList, send func
 	if _, late := errors.AsType[*health.Error](waited); late {
 		// The text replaces the API error, for which the engine would suggest deleting the webhook.
 		return result, remedy.With(errors.New(waited.Error()),
-			"check the webhook's pods, and restart them if they serve an old certificate: clusterctl kubectl SPEC -- get pods --namespace %s; if they need more time, raise the chart's timeout", c.release.Namespace)
+			remedy.Do("check the webhook's pods, and restart them if they serve an old certificate").Run("clusterctl", "kubectl", "SPEC", "--", "get", "pods", "--namespace", c.release.Namespace).
+				Then("if they need more time, raise the chart's timeout"))
 	}
 	if waited != nil {
 		return result, waited

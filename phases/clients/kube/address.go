@@ -34,12 +34,12 @@ func (c *Client) FreeAddress(ctx context.Context, o *unstructured.Unstructured) 
 	}
 	if kept.Spec.ParentRef == nil {
 		return false, remedy.With(fmt.Errorf("an orphaned IPAddress object reserves %s", ip),
-			"delete the orphaned object: clusterctl kubectl SPEC -- delete ipaddress %s", ip)
+			remedy.Do("delete the orphaned object").Run("clusterctl", "kubectl", "SPEC", "--", "delete", "ipaddress", ip))
 	}
 	own := networkingv1.ParentReference{Resource: "services", Namespace: o.GetNamespace(), Name: o.GetName()}
 	if *kept.Spec.ParentRef != own {
 		return false, remedy.With(fmt.Errorf("%s already uses the address %s", holder(kept), ip),
-			"delete that Service and recreate it with another address")
+			remedy.Do("delete that Service and recreate it with another address"))
 	}
 	err = c.NetworkingV1().IPAddresses().Delete(ctx, ip, metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(kept.UID))})
 	if err != nil && !apierrors.IsNotFound(err) {

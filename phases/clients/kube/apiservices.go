@@ -15,8 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/util/cert"
-
-	"clusterctl/provision/remedy"
 )
 
 // DeadAPI is an APIService, the registration of an API that another program serves, which does not answer.
@@ -45,7 +43,7 @@ func (c *Client) DeadAPIs(ctx context.Context) ([]DeadAPI, error) {
 			}
 			since, _ := time.Parse(time.RFC3339, fmt.Sprint(fields["lastTransitionTime"]))
 			namespace, _, _ := unstructured.NestedString(o.Object, "spec", "service", "namespace")
-			out = append(out, DeadAPI{Name: o.GetName(), Namespace: namespace, Since: since, Message: remedy.Quote(fmt.Sprint(fields["message"]))})
+			out = append(out, DeadAPI{Name: o.GetName(), Namespace: namespace, Since: since, Message: fmt.Sprint(fields["message"])})
 		}
 	}
 	return out, nil

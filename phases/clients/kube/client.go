@@ -71,7 +71,7 @@ func NewWithTimeout(dial Dial, cred Credentials, timeout time.Duration) (*Client
 		// A proxy function keeps the transport out of client-go's global cache, whose keys would retain dial and all that it refers to.
 		Proxy:          http.ProxyURL(nil),
 		WarningHandler: rest.NoWarnings{},
-		WrapTransport:  func(next http.RoundTripper) http.RoundTripper { return operatorTransport{quotingTransport{next}} },
+		WrapTransport:  func(next http.RoundTripper) http.RoundTripper { return operatorTransport{next} },
 	}
 	shared, err := rest.HTTPClientFor(cfg) // a second connection would cost four more round trips
 	if err != nil {
@@ -102,7 +102,7 @@ func (c *Client) Apply(ctx context.Context, m resource.Manifest) error {
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	if live != nil && (m.Once || yields(m, live) != "") {
+	if live != nil && (m.Once || !yields(m, live).IsZero()) {
 		return nil
 	}
 	o, err := c.Prepare(ctx, m, live)
@@ -148,7 +148,7 @@ func (c *Client) CheckRecreation(ctx context.Context, live *unstructured.Unstruc
 		return err
 	}
 	return remedy.With(fmt.Errorf("cannot recreate the %s; %s", live.GetKind(), held),
-		"to keep the data, delete only the owner: clusterctl kubectl SPEC -- delete %s --cascade=orphan", kubectlName(live))
+		remedy.Do("to keep the data, delete only the owner").Run("clusterctl", "kubectl", "SPEC", "--", "delete").Args(kubectlName(live)...).Args("--cascade=orphan"))
 }
 
 func ownJob(live *unstructured.Unstructured) bool {
@@ -249,7 +249,7 @@ func get(ctx context.Context, tr *http.Transport, url string) error {
 		return err
 	}
 	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", res.Status, remedy.Quote(lastLine(body)))
+		return fmt.Errorf("%s: %s", res.Status, lastLine(body))
 	}
 	return nil
 }

@@ -33,24 +33,23 @@ func ExtendsAPI(o *unstructured.Unstructured) bool {
 }
 
 // yields returns why an object from a chart's crds/ directory must not replace the live one. It is empty if it may.
-func yields(m resource.Manifest, live *unstructured.Unstructured) string {
+func yields(m resource.Manifest, live *unstructured.Unstructured) remedy.Problem {
 	if !m.Shared {
-		return ""
+		return remedy.Problem{}
 	}
 	release := ReleaseOf(live)
 	switch {
 	case !made(live) && release != "":
-		return "it belongs to Helm release " + release
+		return remedy.Problem{Cause: "it belongs to Helm release " + release}
 	case !made(live) && appliedBy(live, FieldManager) < 0:
-		return fmt.Sprintf("clusterctl did not create it; %s", remedy.Textf("to allow updates from the chart: clusterctl kubectl SPEC -- label %s %s %s=true",
-			strings.ToLower(live.GetKind()), live.GetName(), MadeLabel))
+		return remedy.Problemf("clusterctl did not create it").With(remedy.Do("to allow updates from the chart").Run("clusterctl", "kubectl", "SPEC", "--", "label", strings.ToLower(live.GetKind()), live.GetName(), MadeLabel+"=true"))
 	case m.Prunes:
-		return ""
+		return remedy.Problem{}
 	}
 	if lost := sets.List(schemaPaths(live).Difference(schemaPaths(m.Object))); len(lost) > 0 {
-		return "the chart's copy lacks " + prose.Few(lost)
+		return remedy.Problem{Cause: "the chart's copy lacks " + prose.Few(lost)}
 	}
-	return ""
+	return remedy.Problem{}
 }
 
 // schemaPaths returns the versions that a CRD serves and their fields, such as v1.spec.size. The API server hides a field

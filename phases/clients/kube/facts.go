@@ -20,6 +20,7 @@ import (
 
 	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/resource"
+	"clusterctl/provision/remedy"
 )
 
 // Facts asks the API for the facts of manifests and nodes in want, and which nodes are ours. An object that
@@ -113,11 +114,16 @@ func (c *Client) nodes(ctx context.Context) (map[string]corev1.Node, error) {
 // liveFact compares an existing object with its manifest, and records who owns it.
 func (c *Client) liveFact(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured, defined map[string]bool) *resource.Fact {
 	fact := c.compare(ctx, m, live, defined)
-	if fact.Note = replicasNote(m, live); Held(live) {
-		fact.Note = m.Title() + ` is held by an unfinished change of the pod network; its pods are not updated until "up" finishes with a spec that names this CNI`
+	note := replicasNote(m, live)
+	if Held(live) {
+		note = remedy.Problemf(`%s is held by an unfinished change of the pod network; its pods are not updated until "up" finishes with a spec that names this CNI`, m.Title())
 	}
-	if why := yields(m, live); why != "" && fact.Digest != m.Digest() {
-		fact = &resource.Fact{Exists: true, Digest: m.Digest(), Note: m.Title() + " differs from the copy in a chart's crds/ directory and will be left unchanged, because " + why}
+	if why := yields(m, live); !why.IsZero() && fact.Digest != m.Digest() {
+		fact = &resource.Fact{Exists: true, Digest: m.Digest()}
+		note = remedy.Problemf("%s differs from the copy in a chart's crds/ directory and will be left unchanged, because %s", m.Title(), why.Cause).With(why.Steps)
+	}
+	if fact.Note = note.Cause; len(note.Steps) > 0 && !fact.Rejected {
+		fact.Advice = &note.Steps
 	}
 	fact.Foreign = !made(live)
 	if fact.Digest != m.Digest() {

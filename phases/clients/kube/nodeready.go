@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"clusterctl/provision/remedy"
 )
 
 // NodeReady returns nil if a Node is Ready, and the reason otherwise.
@@ -16,7 +14,7 @@ func NodeReady(n *corev1.Node) error {
 			return nil
 		}
 		if c.Type == corev1.NodeReady {
-			return errors.New(remedy.Quote(c.Reason + ": " + c.Message))
+			return errors.New(c.Reason + ": " + c.Message)
 		}
 	}
 	return fmt.Errorf("node has no Ready condition yet")

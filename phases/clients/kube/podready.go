@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"clusterctl/provision/remedy"
 )
 
 // PodReady reports whether a pod is Ready and is not being deleted.
@@ -28,13 +26,13 @@ func WhyNotReady(p *corev1.Pod) string {
 	}
 	for _, c := range p.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return "cannot be scheduled: " + remedy.Quote(cmp.Or(c.Message, c.Reason))
+			return "cannot be scheduled: " + cmp.Or(c.Message, c.Reason)
 		}
 	}
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		switch s := c.State; {
 		case s.Waiting != nil && s.Waiting.Reason != "PodInitializing":
-			return fmt.Sprintf("is not ready: container %s is in state %s", c.Name, remedy.Quote(strings.TrimSuffix(s.Waiting.Reason+": "+s.Waiting.Message, ": ")))
+			return fmt.Sprintf("is not ready: container %s is in state %s", c.Name, strings.TrimSuffix(s.Waiting.Reason+": "+s.Waiting.Message, ": "))
 		case s.Terminated != nil && s.Terminated.ExitCode != 0:
 			return fmt.Sprintf("is not ready: container %s exited with code %d", c.Name, s.Terminated.ExitCode)
 		case s.Running != nil && !c.Ready:

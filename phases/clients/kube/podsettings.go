@@ -39,5 +39,5 @@ func podSettingsHint(m resource.Manifest, live, applied *unstructured.Unstructur
 	if slices.Sort(fields); len(fields) == 0 {
 		return ""
 	}
-	return string(remedy.Textf("to keep the change that was made to %s outside the spec, set %s", m.Title(), strings.Join(fields, " and ")))
+	return remedy.Do("to keep the change that was made to %s outside the spec, set %s", m.Title(), strings.Join(fields, " and ")).String()
 }

@@ -28,7 +28,7 @@ func (c *Client) refusal(ctx context.Context, m resource.Manifest, missing error
 	if meta.IsNoMatchError(missing) {
 		if kind := m.Object.GroupVersionKind().GroupKind().String(); !defined[kind] {
 			return &resource.Fact{Rejected: true, Detail: "unknown kind " + kind + ", so this will fail unless its CRD is installed first",
-				Remedy: "if another add-on creates the kind, name that add-on in the after field of this one"}
+				Advice: new(remedy.Do("if another add-on creates the kind, name that add-on in the after field of this one"))}
 		}
 		return nil
 	}
@@ -60,11 +60,11 @@ func rejected(m resource.Manifest, err error, defined map[string]bool) *resource
 	}
 	switch {
 	case fact.Cause == resource.Denied, fact.Cause == resource.Dependent:
-		fact.Remedy = "revert the change, or change the rule that denies it"
+		fact.Advice = new(remedy.Do("revert the change, or change the rule that denies it"))
 	case m.Helm:
-		fact.Remedy = "correct the chart's values, or use another version of the chart"
+		fact.Advice = new(remedy.Do("correct the chart's values, or use another version of the chart"))
 	case m.Source != "":
-		fact.Remedy = "correct the object in its manifest"
+		fact.Advice = new(remedy.Do("correct the object in its manifest"))
 	}
 	return fact
 }
@@ -101,7 +101,7 @@ func (c *Client) rejectedUpdate(ctx context.Context, m resource.Manifest, live *
 	default:
 		fact.Detail = Refuses + strings.Join(fields, ", ") + ": the existing object cannot be changed in this way"
 	}
-	fact.Cause, fact.Remedy = resource.Immutable, c.recreation(ctx, m, live)
+	fact.Cause, fact.Advice = resource.Immutable, new(c.recreation(ctx, m, live))
 	return fact
 }
 
@@ -114,20 +114,20 @@ func (c *Client) dryRunCreate(ctx context.Context, o *unstructured.Unstructured)
 }
 
 // recreation returns the ways to change an immutable field. It never suggests a deletion that can destroy data.
-func (c *Client) recreation(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured) remedy.Text {
+func (c *Client) recreation(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured) remedy.Steps {
 	if IsBuiltIn(live) && live.GetKind() == "StatefulSet" {
-		return remedy.Textf("revert the change, or delete the StatefulSet without its pods and PVCs and run \"up\" again: clusterctl kubectl SPEC -- delete %s --cascade=orphan", kubectlName(live))
+		return remedy.Do("revert the change, or delete the StatefulSet without its pods and PVCs and run \"up\" again").Run("clusterctl", "kubectl", "SPEC", "--", "delete").Args(kubectlName(live)...).Args("--cascade=orphan")
 	}
 	if live.GetKind() == "CustomResourceDefinition" {
-		return "revert the change; to drop a stored version, first migrate its objects and remove it from the CRD's status.storedVersions"
+		return remedy.Do("revert the change").Then("to drop a stored version, first migrate its objects and remove it from the CRD's status.storedVersions")
 	}
 	replaceable := IsBuiltIn(live) && (!IsDataKind(live) || live.GetKind() == "StorageClass") && (!m.Helm || live.GetKind() != "Secret")
 	if replaceable {
 		if held, err := c.OwnedData(ctx, live); err == nil && held == "" {
-			return remedy.Textf("revert the change, or delete the object so that \"up\" recreates it: clusterctl kubectl SPEC -- delete %s", kubectlName(live))
+			return remedy.Do("revert the change, or delete the object so that \"up\" recreates it").Run("clusterctl", "kubectl", "SPEC", "--", "delete").Args(kubectlName(live)...)
 		}
 	}
-	return "revert the change, or give the object a new name and migrate its data"
+	return remedy.Do("revert the change, or give the object a new name and migrate its data")
 }
 
 // changedSpecFields returns the fields of spec that want changes, or fallback if it finds none.
@@ -242,8 +242,8 @@ func (c *Client) dryRunAll(ctx context.Context, objects []resource.Manifest, cou
 			continue
 		}
 		err := errors.New(objects[i].Describe() + ": " + fact.Detail)
-		if fact.Remedy != "" {
-			err = &remedy.Error{Err: err, Remedy: fact.Remedy}
+		if fact.Advice != nil {
+			err = remedy.With(err, *fact.Advice)
 		}
 		return err
 	}

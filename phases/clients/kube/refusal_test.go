@@ -36,7 +36,7 @@ func TestAPlanSaysWhatTheAPIWouldRefuse(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f := factOf(t, c, m); f.Detail != "unknown kind Shop.example.com, so this will fail unless its CRD is installed first" ||
-		f.Remedy != "if another add-on creates the kind, name that add-on in the after field of this one" {
+		f.Remedy().String() != "if another add-on creates the kind, name that add-on in the after field of this one" {
 		t.Errorf("fact %+v", f)
 	}
 	definition, err := resource.ManifestOf(object{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": object{"name": "shops"},

@@ -57,7 +57,7 @@ func (c *Client) RewriteSecrets(ctx context.Context, admit Admit) (int, error) {
 			case writing.Err() != nil:
 				return writing.Err()
 			case strings.Contains(err.Error(), "database space exceeded"): // The API server passes on only etcd's text.
-				stop(remedy.With(fmt.Errorf("etcd is full, so the previous key is kept: %w", err), "reclaim space: clusterctl etcd defrag SPEC; then run the same command again"))
+				stop(remedy.With(fmt.Errorf("etcd is full, so the previous key is kept: %w", err), remedy.Do("reclaim space").Run("clusterctl", "etcd", "defrag", "SPEC").Then("then run the same command again")))
 			default:
 				failed = append(failed, fmt.Sprintf("%s: %v", s.NamespacedName, err))
 			}
@@ -74,7 +74,7 @@ func (c *Client) RewriteSecrets(ctx context.Context, admit Admit) (int, error) {
 	}
 	slices.Sort(failed)
 	return written, remedy.With(fmt.Errorf("%d of %d Secrets could not be written with the new key, so the previous key is kept:\n  %s",
-		len(failed), len(secrets), strings.Join(failed[:min(len(failed), maxNamedSecrets)], "\n  ")), "fix these errors, then run the same command again")
+		len(failed), len(secrets), strings.Join(failed[:min(len(failed), maxNamedSecrets)], "\n  ")), remedy.Do("fix these errors, then run the same command again"))
 }
 
 type storedSecret struct {

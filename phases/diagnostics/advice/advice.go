@@ -14,13 +14,13 @@ import (
 
 // Step is one action of a repair.
 type Step struct {
-	Action       remedy.Text `json:"action"`
-	Command      remedy.Text `json:"command,omitempty"` // empty for a manual step
-	Args         []string    `json:"args,omitempty"`    // the words of the command
-	Hosts        []string    `json:"hosts,omitempty"`
-	EditsSpec    bool        `json:"editsSpec,omitempty"`
-	DiscardsData bool        `json:"discardsData,omitempty"`
-	Fallback     bool        `json:"fallback,omitempty"` // needed only if the previous step fails
+	Action       remedy.Steps `json:"action"`
+	Command      string       `json:"command,omitempty"` // empty for a manual step
+	Args         []string     `json:"args,omitempty"`    // the words of the command
+	Hosts        []string     `json:"hosts,omitempty"`
+	EditsSpec    bool         `json:"editsSpec,omitempty"`
+	DiscardsData bool         `json:"discardsData,omitempty"`
+	Fallback     bool         `json:"fallback,omitempty"` // needed only if the previous step fails
 }
 
 // Outage describes an etcd cluster without a quorum.
@@ -35,13 +35,13 @@ type Outage struct {
 const UnfinishedRun = "unfinished-run"
 
 // UnknownCause introduces the advice for a problem that nothing explains.
-const UnknownCause remedy.Text = "the cause is unknown"
+var UnknownCause = remedy.Do("the cause is unknown")
 
 // reviewChanges follows the inspections of a problem that nothing explains.
-const reviewChanges remedy.Text = "check whether one of the listed changes explains the failure"
+var reviewChanges = remedy.Do("check whether one of the listed changes explains the failure")
 
 // confirmLoss precedes a step that discards data, if no other step does.
-const confirmLoss remedy.Text = "confirm that the data is lost or damaged, and not on a disk that is only detached or unmounted"
+var confirmLoss = remedy.Do("confirm that the data is lost or damaged, and not on a disk that is only detached or unmounted")
 
 // Input is what a diagnosis is computed from.
 type Input struct {
@@ -74,7 +74,7 @@ func Steps(in Input, d Diagnosis) []Step {
 		return []Step{{Action: d.Findings[i].Remedy, EditsSpec: true}}
 	}
 	if restore, interrupted := pending.Find(in.Unfinished, pending.InterruptedRestore); interrupted {
-		return render([]step{{Repair: *restore.Repair("finish the interrupted restore")}})
+		return render([]step{{Repair: *restore.Repair(remedy.Do("finish the interrupted restore"))}})
 	}
 	var steps, inspections, differences, afterOutage []step
 	repairsFailure := in.Outage != nil
@@ -90,14 +90,14 @@ func Steps(in Input, d Diagnosis) []Step {
 			case f.Check == finding.Changes:
 				manual.Action = reviewChanges
 				differences = merge(differences, manual)
-			case f.Remedy == "", !f.Blocks() && f.Code != UnfinishedRun:
+			case len(f.Remedy) == 0, !f.Blocks() && f.Code != UnfinishedRun:
 			case in.Outage != nil && runs && f.Repair.Kind == remedy.RecoverState && f.Host != "":
 				// This host may have the newest data, which a restore can use only with a matching state.
-				return render(append(in.stepsOf(f), step{Repair: remedy.Repair{Action: "run doctor again for the steps that regain the quorum"}}))
+				return render(append(in.stepsOf(f), step{Repair: remedy.Repair{Action: remedy.Do("run doctor again for the steps that regain the quorum")}}))
 			case in.Outage != nil && runs && f.Repair.Kind == remedy.RecoverState:
 				afterOutage = merge(afterOutage, in.stepsOf(f)...)
 			case in.Outage != nil && (runs || f.Layer == finding.Etcd || slices.Contains(in.Outage.Down, f.Host)):
-			case runs && f.Repair.TryFirst != "" && len(c.Findings) > mostFallbacks:
+			case runs && len(f.Repair.TryFirst) > 0 && len(c.Findings) > mostFallbacks:
 				manual.Action = f.Repair.TryFirst
 				steps = merge(steps, manual)
 			case f.Repair != nil:
@@ -129,27 +129,27 @@ func Steps(in Input, d Diagnosis) []Step {
 // stepsOf returns the repair of a finding, after the steps that it depends on.
 func (in Input) stepsOf(f finding.Finding) (out []step) {
 	r, hosts := *f.Repair, strings.Fields(f.Host)
-	if r.TryFirst != "" {
+	if len(r.TryFirst) > 0 {
 		out = append(out, step{Repair: remedy.Repair{Action: r.TryFirst}, hosts: hosts})
 	}
-	if r.SpecEdit != "" {
+	if len(r.SpecEdit) > 0 {
 		out = append(out, step{Repair: remedy.Repair{Action: r.SpecEdit}, hosts: hosts, edits: true})
 	}
-	if r.Action == "" {
+	if len(r.Action) == 0 {
 		return out
 	}
 	for _, o := range in.Unfinished {
 		switch rule := pending.RuleFor(o.Kind, command.OfRepair(r.Kind)); {
 		case rule == pending.Refuse:
 			if o.Kind == pending.PausedUpgrade {
-				out = append(out, step{edits: true, Repair: remedy.Repair{Action: remedy.Textf("add %q to spec.host.ignorePreflight until the upgrade has finished", f.Check)}})
+				out = append(out, step{edits: true, Repair: remedy.Repair{Action: remedy.Do("add %q to spec.host.ignorePreflight until the upgrade has finished", f.Check)}})
 			}
-			out = append(out, step{Repair: *o.Repair(remedy.Textf("%s, which blocks a later step", o.Message)), rank: r.Kind})
+			out = append(out, step{Repair: *o.Repair(remedy.Do("%s, which blocks a later step", o.Message)), rank: r.Kind})
 		case o.Kind == pending.PausedUpgrade && command.OfRepair(r.Kind) == command.Up && !slices.Equal(r.Line(), o.Resume):
-			r.Action = remedy.Textf("%s, which also continues the paused upgrade", r.Action)
+			r.Action = remedy.Do("%s, which also continues the paused upgrade", r.Action)
 		}
 	}
-	return append(out, step{Repair: r, rank: r.Kind, hosts: hosts, fallback: r.TryFirst != ""})
+	return append(out, step{Repair: r, rank: r.Kind, hosts: hosts, fallback: len(r.TryFirst) > 0})
 }
 
 // sameCommand reports whether two commands have the same words, with --flag=value or --flag value.
@@ -162,15 +162,15 @@ func sameCommand(a, b remedy.Command) bool {
 func merge(list []step, steps ...step) []step {
 	for _, s := range steps {
 		i := slices.IndexFunc(list, func(o step) bool {
-			return sameCommand(o.Command, s.Command) && (len(s.Command) > 0 || o.Action == s.Action)
+			return sameCommand(o.Command, s.Command) && (len(s.Command) > 0 || o.Action.Equal(s.Action))
 		})
 		if i < 0 {
 			list = append(list, s)
 			continue
 		}
 		known := &list[i]
-		if known.Kind == remedy.Apply && len(known.Flags) == 0 && known.Action != s.Action && known.Command[1] == "up" {
-			known.Action = "apply the spec"
+		if known.Kind == remedy.Apply && len(known.Flags) == 0 && !known.Action.Equal(s.Action) && known.Command[1] == "up" {
+			known.Action = remedy.Do("apply the spec")
 		}
 		for _, flag := range s.Flags {
 			if !slices.ContainsFunc(known.Flags, func(have remedy.Command) bool { return slices.Equal(have, flag) }) {
@@ -185,7 +185,7 @@ func merge(list []step, steps ...step) []step {
 
 func render(steps []step) (out []Step) {
 	for _, s := range steps {
-		out = append(out, Step{Action: s.Action, Command: s.Line().Text(), Args: s.Line(), Hosts: s.hosts, EditsSpec: s.edits, DiscardsData: s.DiscardsData(), Fallback: s.fallback})
+		out = append(out, Step{Action: s.Action, Command: s.Line().String(), Args: s.Line(), Hosts: s.hosts, EditsSpec: s.edits, DiscardsData: s.DiscardsData(), Fallback: s.fallback})
 	}
 	return out
 }
@@ -194,13 +194,13 @@ func render(steps []step) (out []Step) {
 func (o Outage) steps(spec string) (out []step) {
 	if len(o.Down) > 0 {
 		out = append(out, step{hosts: o.Down, edits: true, Repair: remedy.Repair{
-			Action: "start these hosts, which may end the outage; if they are permanently lost, remove them from the spec or delete their machines"}})
+			Action: remedy.Do("start these hosts, which may end the outage").Then("if they are permanently lost, remove them from the spec or delete their machines")}})
 	}
 	if o.Startable {
-		out = append(out, step{Repair: *remedy.Up("start the stopped etcd members", spec)})
+		out = append(out, step{Repair: *remedy.Up(remedy.Do("start the stopped etcd members"), spec)})
 	}
 	if len(o.Restore) > 0 {
-		out = append(out, step{Repair: *remedy.Run(remedy.Restore, "if etcd still has no quorum, restore the newest data", o.Restore), fallback: o.Startable})
+		out = append(out, step{Repair: *remedy.Run(remedy.Restore, remedy.Do("if etcd still has no quorum, restore the newest data"), o.Restore), fallback: o.Startable})
 	}
 	return out
 }

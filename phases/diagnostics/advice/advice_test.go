@@ -11,7 +11,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-func problem(host, check string, r *remedy.Repair, more ...remedy.Text) finding.Finding {
+func problem(host, check string, r *remedy.Repair, more ...remedy.Steps) finding.Finding {
 	return finding.Finding{Host: host, Check: check, Severity: finding.SeverityError, Message: check}.With(r, more...)
 }
 
@@ -21,61 +21,61 @@ func symptom(host string, scope finding.Scope) finding.Finding {
 }
 
 func TestNextStepsAreOrderedAndMerged(t *testing.T) {
-	drift, log := problem("a", "drift", remedy.Up("apply", "s")), problem("a", finding.Status, nil, "read: clusterctl up s")
-	replace := problem("b", "refused", remedy.ReplaceHost("replace", "s", "b"))
-	second := remedy.Up("stop", "s", "c")
-	second.Kind, second.SpecEdit = remedy.EndSecondCluster, "remove c from the spec"
+	drift, log := problem("a", "drift", remedy.Up(remedy.Do("apply"), "s")), problem("a", finding.Status, nil, remedy.Do("read").Run("clusterctl", "up", "s"))
+	replace := problem("b", "refused", remedy.ReplaceHost(remedy.Do("replace"), "s", "b"))
+	second := remedy.Up(remedy.Do("stop"), "s", "c")
+	second.Kind, second.SpecEdit = remedy.EndSecondCluster, remedy.Do("remove c from the spec")
 	lost := func(host string) finding.Finding {
-		r := remedy.ReplaceHost("if lost", "s", host)
-		r.TryFirst = "check"
+		r := remedy.ReplaceHost(remedy.Do("if lost"), "s", host)
+		r.TryFirst = remedy.Do("check")
 		return problem(host, finding.Reachable, r)
 	}
-	firewall := finding.Finding{Host: "a", Check: "firewall", Severity: finding.SeverityWarning, Remedy: "accept the packets", Scope: finding.Scope{Latent: true}}
+	firewall := finding.Finding{Host: "a", Check: "firewall", Severity: finding.SeverityWarning, Remedy: remedy.Do("accept the packets"), Scope: finding.Scope{Latent: true}}
 	newest := remedy.Command{"restore"}
 	const restore = "if etcd still has no quorum, restore the newest data|restore|discards"
 	for name, c := range map[string]struct {
 		in   Input
-		want []remedy.Text
+		want []string
 	}{
-		"repairs": {Input{Findings: []finding.Finding{drift, log, replace, problem("b", "", remedy.ReplaceHost("force", "s", "b", "--force")), problem("c", "disk", nil, "free space")}},
-			[]remedy.Text{"free space|", "force|clusterctl replace s b --force|discards", "apply|clusterctl up s"}},
-		"a command in prose is no repair": {Input{Findings: []finding.Finding{log}}, []remedy.Text{log.Remedy + "|"}},
-		"one command for two problems": {Input{Findings: []finding.Finding{problem("b", "keys", remedy.Up("restore the correct file", "s")), drift}},
-			[]remedy.Text{"apply the spec|clusterctl up s"}},
-		"second cluster": {Input{Findings: []finding.Finding{replace, drift, problem("c1", "", remedy.Up("clean", "s", "c1")), problem("", finding.SecondCluster, second)}},
-			[]remedy.Text{"remove c from the spec||edits", "stop|clusterctl up s --allow-remove c1 --allow-remove c", "replace|clusterctl replace s b|discards"}},
+		"repairs": {Input{Findings: []finding.Finding{drift, log, replace, problem("b", "", remedy.ReplaceHost(remedy.Do("force"), "s", "b", "--force")), problem("c", "disk", nil, remedy.Do("free space"))}},
+			[]string{"free space|", "force|clusterctl replace s b --force|discards", "apply|clusterctl up s"}},
+		"a command in prose is no repair": {Input{Findings: []finding.Finding{log}}, []string{log.Remedy.String() + "|"}},
+		"one command for two problems": {Input{Findings: []finding.Finding{problem("b", "keys", remedy.Up(remedy.Do("restore the correct file"), "s")), drift}},
+			[]string{"apply the spec|clusterctl up s"}},
+		"second cluster": {Input{Findings: []finding.Finding{replace, drift, problem("c1", "", remedy.Up(remedy.Do("clean"), "s", "c1")), problem("", finding.SecondCluster, second)}},
+			[]string{"remove c from the spec||edits", "stop|clusterctl up s --allow-remove c1 --allow-remove c", "replace|clusterctl replace s b|discards"}},
 		"open adoption": {Input{Findings: []finding.Finding{replace}, Unfinished: []pending.Operation{{Kind: pending.OpenAdoption, Message: "open", Resume: remedy.Split("finalize")}}},
-			[]remedy.Text{"open, which blocks a later step|finalize", "replace|clusterctl replace s b|discards"}},
+			[]string{"open, which blocks a later step|finalize", "replace|clusterctl replace s b|discards"}},
 		"paused upgrade": {Input{Findings: []finding.Finding{drift}, Unfinished: []pending.Operation{{Kind: pending.PausedUpgrade}}},
-			[]remedy.Text{"apply, which also continues the paused upgrade|clusterctl up s"}},
-		"CA rotation during a pause": {Input{Findings: []finding.Finding{problem("", "certificates", remedy.Run(remedy.RotateKeys, "rotate", remedy.Command{"rotate"}))},
+			[]string{"apply, which also continues the paused upgrade|clusterctl up s"}},
+		"CA rotation during a pause": {Input{Findings: []finding.Finding{problem("", "certificates", remedy.Run(remedy.RotateKeys, remedy.Do("rotate"), remedy.Command{"rotate"}))},
 			Unfinished: []pending.Operation{{Kind: pending.PausedUpgrade, Message: "paused", Resume: remedy.Split("clusterctl upgrade s")}}},
-			[]remedy.Text{`add "certificates" to spec.host.ignorePreflight until the upgrade has finished||edits`, "paused, which blocks a later step|clusterctl upgrade s", "rotate|rotate"}},
-		"one revocation in two spellings": {Input{Findings: []finding.Finding{problem("", "a", command.Revoke.Repair("again", remedy.Split("clusterctl certs revoke s --leaked=state"))),
-			problem("", "b", command.Revoke.Repair("finish", remedy.Split("clusterctl certs revoke s --leaked state")))}}, []remedy.Text{"again|clusterctl certs revoke s --leaked=state"}},
-		"host that must stay": {Input{Findings: []finding.Finding{replace, problem("c", "refused", &remedy.Repair{SpecEdit: "keep this host in the spec"})}},
-			[]remedy.Text{"keep this host in the spec||edits", "replace|clusterctl replace s b|discards"}},
-		"dead host":  {Input{Findings: []finding.Finding{lost("w1")}}, []remedy.Text{"check|", "if lost|clusterctl replace s w1|discards"}},
-		"dead hosts": {Input{Findings: []finding.Finding{lost("w1"), lost("w2"), lost("w3")}}, []remedy.Text{"check|"}},
+			[]string{`add "certificates" to spec.host.ignorePreflight until the upgrade has finished||edits`, "paused, which blocks a later step|clusterctl upgrade s", "rotate|rotate"}},
+		"one revocation in two spellings": {Input{Findings: []finding.Finding{problem("", "a", command.Revoke.Repair(remedy.Do("again"), remedy.Split("clusterctl certs revoke s --leaked=state"))),
+			problem("", "b", command.Revoke.Repair(remedy.Do("finish"), remedy.Split("clusterctl certs revoke s --leaked state")))}}, []string{"again|clusterctl certs revoke s --leaked=state"}},
+		"host that must stay": {Input{Findings: []finding.Finding{replace, problem("c", "refused", &remedy.Repair{SpecEdit: remedy.Do("keep this host in the spec")})}},
+			[]string{"keep this host in the spec||edits", "replace|clusterctl replace s b|discards"}},
+		"dead host":  {Input{Findings: []finding.Finding{lost("w1")}}, []string{"check|", "if lost|clusterctl replace s w1|discards"}},
+		"dead hosts": {Input{Findings: []finding.Finding{lost("w1"), lost("w2"), lost("w3")}}, []string{"check|"}},
 		"interrupted restore": {Input{Findings: []finding.Finding{drift}, Unfinished: []pending.Operation{{Kind: pending.InterruptedRestore, Command: command.Restore, Resume: remedy.Split("restore")}}},
-			[]remedy.Text{"finish the interrupted restore|restore|discards"}},
+			[]string{"finish the interrupted restore|restore|discards"}},
 		"only a replacement": {Input{Findings: []finding.Finding{replace}},
-			[]remedy.Text{"confirm that the data is lost or damaged, and not on a disk that is only detached or unmounted|", "replace|clusterctl replace s b|discards"}},
-		"unrelated drift": {Input{SpecApplied: true, Findings: []finding.Finding{drift, symptom("a", finding.Scope{Layer: finding.Node}).With(nil, "read the log")}},
-			[]remedy.Text{"the cause is unknown; read the log|", "apply|clusterctl up s"}},
-		"a dropping firewall explains unreachable pods": {Input{Findings: []finding.Finding{firewall, symptom("b", finding.Scope{Layer: finding.Addons, Peer: "a"}).With(nil, "read the log")}},
-			[]remedy.Text{"accept the packets|"}},
-		"it does not explain a crash": {Input{Findings: []finding.Finding{firewall, symptom("a", finding.Scope{Layer: finding.Node}).With(nil, "read the log"),
+			[]string{"confirm that the data is lost or damaged, and not on a disk that is only detached or unmounted|", "replace|clusterctl replace s b|discards"}},
+		"unrelated drift": {Input{SpecApplied: true, Findings: []finding.Finding{drift, symptom("a", finding.Scope{Layer: finding.Node}).With(nil, remedy.Do("read the log"))}},
+			[]string{"the cause is unknown; read the log|", "apply|clusterctl up s"}},
+		"a dropping firewall explains unreachable pods": {Input{Findings: []finding.Finding{firewall, symptom("b", finding.Scope{Layer: finding.Addons, Peer: "a"}).With(nil, remedy.Do("read the log"))}},
+			[]string{"accept the packets|"}},
+		"it does not explain a crash": {Input{Findings: []finding.Finding{firewall, symptom("a", finding.Scope{Layer: finding.Node}).With(nil, remedy.Do("read the log")),
 			{Host: "a", Check: finding.Changes, Severity: finding.SeverityWarning}}},
-			[]remedy.Text{"the cause is unknown; read the log|", "check whether one of the listed changes explains the failure|"}},
-		"stopped majority": {Input{Findings: []finding.Finding{replace}, Outage: &Outage{Startable: true}}, []remedy.Text{"start the stopped etcd members|clusterctl up s"}},
-		"lost majority": {Input{Findings: []finding.Finding{drift, problem("b", "reachable", nil, "check")}, Outage: &Outage{Down: []string{"b"}, Restore: newest}},
-			[]remedy.Text{"start these hosts, which may end the outage; if they are permanently lost, remove them from the spec or delete their machines||edits", restore}},
+			[]string{"the cause is unknown; read the log|", "check whether one of the listed changes explains the failure|"}},
+		"stopped majority": {Input{Findings: []finding.Finding{replace}, Outage: &Outage{Startable: true}}, []string{"start the stopped etcd members|clusterctl up s"}},
+		"lost majority": {Input{Findings: []finding.Finding{drift, problem("b", "reachable", nil, remedy.Do("check"))}, Outage: &Outage{Down: []string{"b"}, Restore: newest}},
+			[]string{"start these hosts, which may end the outage; if they are permanently lost, remove them from the spec or delete their machines||edits", restore}},
 	} {
 		c.in.Spec = "s"
-		var got []remedy.Text
+		var got []string
 		for _, s := range Steps(c.in, Diagnose(c.in)) {
-			got = append(got, s.Action+"|"+s.Command+map[bool]remedy.Text{true: "|discards"}[s.DiscardsData]+map[bool]remedy.Text{true: "|edits"}[s.EditsSpec])
+			got = append(got, s.Action.String()+"|"+s.Command+map[bool]string{true: "|discards"}[s.DiscardsData]+map[bool]string{true: "|edits"}[s.EditsSpec])
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s:\ngot  %q\nwant %q", name, got, c.want)
@@ -89,7 +89,7 @@ func TestEffectsFoldIntoTheirCause(t *testing.T) {
 		return symptom(from, finding.Scope{Layer: finding.Network, Peer: to})
 	}
 	inNamespace := func(check, namespace string) finding.Finding {
-		f := problem("", check, remedy.Kubectl("delete it", "s", "delete"))
+		f := problem("", check, remedy.Kubectl(remedy.Do("delete it"), "s", "delete"))
 		f.Namespace = namespace
 		return f
 	}
@@ -129,10 +129,10 @@ func TestEffectsFoldIntoTheirCause(t *testing.T) {
 }
 
 func TestDriftDoesNotHideARepair(t *testing.T) {
-	drift := problem("", "drift", remedy.Up("apply", "s"))
-	webhook := problem("", "webhooks", remedy.Kubectl("delete the webhook", "s", "delete", "webhook"))
+	drift := problem("", "drift", remedy.Up(remedy.Do("apply"), "s"))
+	webhook := problem("", "webhooks", remedy.Kubectl(remedy.Do("delete the webhook"), "s", "delete", "webhook"))
 	in := Input{Spec: "s", SpecApplied: true, Findings: []finding.Finding{symptom("w-1", finding.Scope{Layer: finding.Node}), drift, webhook}}
-	if steps := Steps(in, Diagnose(in)); len(steps) != 2 || steps[0].Action != "delete the webhook" {
+	if steps := Steps(in, Diagnose(in)); len(steps) != 2 || steps[0].Action.String() != "delete the webhook" {
 		t.Errorf("steps %v", steps)
 	}
 }

@@ -91,7 +91,7 @@ func Run(ctx context.Context, r Request) (Report, error) {
 		unchecked = append(unchecked, errors.New("the vulnerability database is empty or has no date"))
 	} else if r.Now.Sub(db.modified) > r.MaxAge {
 		unchecked = append(unchecked, remedy.With(fmt.Errorf("the vulnerability database has no advisories after %s", db.modified.Format(time.DateOnly)),
-			"download a current copy, or accept its age with --max-db-age"))
+			remedy.Do("download a current copy, or accept its age with --max-db-age")))
 	}
 	var skipped []string
 	for _, b := range r.Binaries {

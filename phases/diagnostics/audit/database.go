@@ -65,7 +65,7 @@ func openDatabase(ctx context.Context, source string) (database, error) {
 		}
 	}
 	return db, remedy.With(fmt.Errorf("cannot read the vulnerability database %s: %w", db.name, cmp.Or(err, errors.New("its index is missing"))),
-		"without internet access, pass a local copy with --db (docs/guides/security-updates.md)")
+		remedy.Do("without internet access, pass a local copy with --db (docs/guides/security-updates.md)"))
 }
 
 func (db database) govulncheck(ctx context.Context, args ...string) ([]message, error) {

@@ -75,7 +75,7 @@ func TestARenewedCertificateThatNoProgramTookIsNamed(t *testing.T) {
 	r.machine["cp-2"].write(t, "/old", old)
 	r.machine["cp-2"].shows["127.0.0.1:6443"] = "/old"
 	report := r.wantFindings(1, "error cp-2 in-use: the apiserver certificate served at 127.0.0.1:6443 differs from the one in /etc/kubernetes/pki/apiserver.pem")
-	if do := string(report.Findings[0].Remedy); do != "on the host, as root: systemctl restart kube-apiserver" {
+	if do := report.Findings[0].Remedy.String(); do != "on the host, as root: systemctl restart kube-apiserver" {
 		t.Errorf("what helps: %s", do)
 	}
 	for _, c := range report.Certificates {
@@ -96,7 +96,7 @@ func TestNamesThatTheSpecWantsAndNoCertificateHasAreNamed(t *testing.T) {
 	for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
 		want = append(want, "error "+name+" names: the apiserver certificate is missing names that the spec requires: 203.0.113.50, api2.example.test")
 	}
-	if do := string(r.wantFindings(1, want...).Findings[0].Remedy); do != "to fix the problem, run: clusterctl up "+r.in.Cluster.Spec.Path {
+	if do := r.wantFindings(1, want...).Findings[0].Remedy.String(); do != "to fix the problem, run: clusterctl up "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
 	}
 	r.wants(text)
@@ -119,7 +119,7 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 		"error w-1 keys: /etc/kubernetes/pki/ca.crt is missing",
 	)
 	for _, f := range report.Findings {
-		if f.Remedy != remedy.Text("restore the correct file: clusterctl up "+r.in.Cluster.Spec.Path) {
+		if !f.Remedy.Equal(remedy.Do("%s", "restore the correct file: clusterctl up "+r.in.Cluster.Spec.Path)) {
 			t.Errorf("what helps against %s: %s", f.Message, f.Remedy)
 		}
 	}
@@ -131,7 +131,7 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 	r = newRig(t, time.Now())
 	r.wants(strings.Replace(text, "{version: v1.37.4}", "{version: v1.37.4, encryption: aescbc}", 1))
 	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml on the hosts does not match your spec and clusterctl's saved state")
-	if do := string(report.Findings[0].Remedy); do != "review the changes before \"up\" overwrites this file: clusterctl plan "+r.in.Cluster.Spec.Path {
+	if do := report.Findings[0].Remedy.String(); do != "review the changes before \"up\" overwrites this file: clusterctl plan "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
 	}
 }
@@ -151,7 +151,7 @@ func TestEverythingEndedWhileTheClusterWasOff(t *testing.T) {
 			ended++
 		case strings.HasPrefix(line, "warning ") && strings.Contains(line, "cannot check the serving certificates of these unreachable endpoints: "):
 			silent++
-			if do := string(report.Findings[i].Remedy); do != "to start any stopped components, run: clusterctl up "+r.in.Cluster.Spec.Path {
+			if do := report.Findings[i].Remedy.String(); do != "to start any stopped components, run: clusterctl up "+r.in.Cluster.Spec.Path {
 				t.Errorf("remedy: %s", do)
 			}
 		default:
@@ -172,7 +172,7 @@ func TestACertificateThatNeedsReissuingIsAWarning(t *testing.T) {
 	if len(got) != 1 || !strings.HasPrefix(got[0], "warning cp-1 names: the apiserver certificate ") {
 		t.Fatalf("got %v", got)
 	}
-	if do := string(report.Findings[0].Remedy); do != "to reissue the certificate, run: clusterctl up "+r.in.Cluster.Spec.Path {
+	if do := report.Findings[0].Remedy.String(); do != "to reissue the certificate, run: clusterctl up "+r.in.Cluster.Spec.Path {
 		t.Errorf("remedy: %s", do)
 	}
 }
@@ -185,7 +185,7 @@ func TestCertificatesThatEndSoonAreWarnings(t *testing.T) {
 	r.in.Warn = 21 * day
 	report, got := r.check()
 	if codeOf(report.Verdict()) != 2 || len(got) != 1 || !strings.HasPrefix(got[0], "warning  end: the certificate in "+r.in.Kubeconfig+" expires on ") ||
-		string(report.Findings[0].Remedy) != "to renew now: clusterctl certs rotate "+r.in.Cluster.Spec.Path {
+		report.Findings[0].Remedy.String() != "to renew now: clusterctl certs rotate "+r.in.Cluster.Spec.Path {
 		t.Errorf("exit code %d: %v, %v", codeOf(report.Verdict()), got, report.Findings)
 	}
 }
@@ -283,7 +283,7 @@ func TestTheAdministratorsKubeconfigIsChecked(t *testing.T) {
 		"error  file: "+r.in.Kubeconfig+" does not contain the most recently issued certificate",
 		"error  signer: the CA bundle in "+r.in.Kubeconfig+" does not match the cluster's CAs",
 		"error  signer: the certificate in "+r.in.Kubeconfig+" was not signed by the cluster CA")
-	if do := string(report.Findings[1].Remedy); do != "to rewrite the file, run: clusterctl up "+r.in.Cluster.Spec.Path {
+	if do := report.Findings[1].Remedy.String(); do != "to rewrite the file, run: clusterctl up "+r.in.Cluster.Spec.Path {
 		t.Errorf("remedy: %s", do)
 	}
 }

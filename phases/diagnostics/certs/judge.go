@@ -38,19 +38,19 @@ type judge struct {
 	report  Report
 }
 
-func (j *judge) find(host, check string, severity finding.Severity, do remedy.Text, format string, args ...any) {
+func (j *judge) find(host, check string, severity finding.Severity, do remedy.Steps, format string, args ...any) {
 	j.report.Findings = append(j.report.Findings, finding.Finding{
 		Host: host, Check: check, Severity: severity, Remedy: do, Message: fmt.Sprintf(format, args...),
 	})
 }
 
 // up is what mends most of it.
-func (j *judge) up() remedy.Text {
-	return remedy.Textf("to fix the problem, run: clusterctl up %s", j.Cluster.Spec.Path)
+func (j *judge) up() remedy.Steps {
+	return remedy.Do("to fix the problem, run").Run("clusterctl", "up", j.Cluster.Spec.Path)
 }
 
-func (j *judge) rewrite() remedy.Text {
-	return remedy.Textf("to rewrite the file, run: clusterctl up %s", j.Cluster.Spec.Path)
+func (j *judge) rewrite() remedy.Steps {
+	return remedy.Do("to rewrite the file, run").Run("clusterctl", "up", j.Cluster.Spec.Path)
 }
 
 // wrong is an error that up mends.
@@ -61,7 +61,7 @@ func (j *judge) wrong(host, check, format string, args ...any) {
 func (j *judge) host(name string, places []place, a answer) {
 	if a.err != nil {
 		j.report.unreachable = a.err
-		j.find(name, checkReached, finding.SeverityError, "", "cannot read the host's certificates: %v", a.err)
+		j.find(name, checkReached, finding.SeverityError, nil, "cannot read the host's certificates: %v", a.err)
 		return
 	}
 	var silent, invalid []string
@@ -99,13 +99,13 @@ func (j *judge) host(name string, places []place, a answer) {
 		j.report.Certificates = append(j.report.Certificates, c)
 	}
 	if len(silent) > 0 {
-		j.find(name, checkUsed, finding.SeverityWarning, remedy.Textf("to start any stopped components, run: clusterctl up %s", j.Cluster.Spec.Path),
+		j.find(name, checkUsed, finding.SeverityWarning, remedy.Do("to start any stopped components, run").Run("clusterctl", "up", j.Cluster.Spec.Path),
 			"cannot check the serving certificates of these unreachable endpoints: %s", strings.Join(silent, ", "))
 	}
 	if len(invalid) > 0 {
 		now := j.Now.Add(a.clock).UTC().Format(time.DateTime)
 		j.find(name, checkClock, finding.SeverityError,
-			"enable time synchronization: timedatectl set-ntp true",
+			remedy.Do("enable time synchronization").Run("timedatectl", "set-ntp", "true"),
 			"the host's clock reads %s, which is outside the validity period of these certificates: %s", now, strings.Join(invalid, ", "))
 	}
 	j.drift(name)
@@ -165,7 +165,7 @@ func (j *judge) shown(c Certificate, of pki.Request, cert *x509.Certificate, who
 		return c.File
 	}
 	if whole { // else up puts the file right first: a program that starts now would read what is wrong, or end
-		j.find(c.Host, checkUsed, finding.SeverityError, remedy.Textf("on the host, as root: systemctl restart %s", of.Readers[0]),
+		j.find(c.Host, checkUsed, finding.SeverityError, remedy.Do("on the host, as root").Run("systemctl", "restart", of.Readers[0]),
 			"the %s certificate served at %s differs from the one in %s", c.Name, c.UsedAt, c.Path)
 	}
 	return j.seen(c.Host, "of "+c.Name+" at "+c.UsedAt, of.CA, cert)
@@ -186,13 +186,13 @@ func (j *judge) seen(host, where string, authority pki.Authority, cert *x509.Cer
 	return out
 }
 
-func (j *judge) end(host, what string, do remedy.Text, end time.Time) {
+func (j *judge) end(host, what string, do remedy.Steps, end time.Time) {
 	switch left := end.Sub(j.Now); {
 	case left <= 0:
 		j.find(host, checkEnd, finding.SeverityError, do, "%s expired on %s", what, end.UTC().Format(time.DateOnly))
 	case left <= j.Warn:
-		if do != "" {
-			do = remedy.Textf("to renew now: clusterctl certs rotate %s", j.Cluster.Spec.Path)
+		if len(do) > 0 {
+			do = remedy.Do("to renew now").Run("clusterctl", "certs", "rotate", j.Cluster.Spec.Path)
 		}
 		j.find(host, checkEnd, finding.SeverityWarning, do, "%s expires on %s", what, end.UTC().Format(time.DateOnly))
 	}
@@ -214,7 +214,7 @@ func (j *judge) authorities(host string, p place, f file) {
 		j.report.Certificates = append(j.report.Certificates, Certificate{
 			Host: host, Name: name, Path: p.path, File: &Seen{Serial: serial(ca), End: ca.NotAfter},
 		})
-		j.end(host, "CA "+name+" in "+p.path, "", ca.NotAfter)
+		j.end(host, "CA "+name+" in "+p.path, nil, ca.NotAfter)
 	}
 }
 
@@ -235,7 +235,7 @@ func (j *judge) drift(host string) {
 			j.wrong(host, checkNames, "the %s certificate is missing names that the spec requires: %s",
 				c.Name, strings.Join(lacks, ", "))
 		case len(c.Detail) == 0:
-			j.find(host, checkNames, finding.SeverityWarning, remedy.Textf("to reissue the certificate, run: clusterctl up %s", j.Cluster.Spec.Path),
+			j.find(host, checkNames, finding.SeverityWarning, remedy.Do("to reissue the certificate, run").Run("clusterctl", "up", j.Cluster.Spec.Path),
 				"the %s certificate needs to be reissued: %s", c.Name, c.Reason)
 		}
 	}
@@ -266,7 +266,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 		switch {
 		case c.sha256 == wanted[c.path]:
 		case c.sha256 != "" && len(names) == asked[c.path]:
-			j.find("", checkCommon, finding.SeverityError, remedy.Textf("review the changes before \"up\" overwrites this file: clusterctl plan %s", j.Cluster.Spec.Path),
+			j.find("", checkCommon, finding.SeverityError, remedy.Do("review the changes before \"up\" overwrites this file").Run("clusterctl", "plan", j.Cluster.Spec.Path),
 				"%s on the hosts does not match your spec and clusterctl's saved state", c.path)
 		default:
 			for _, name := range names {
@@ -275,7 +275,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 					text = "%s is missing"
 				}
 				j.find(name, checkCommon, finding.SeverityError,
-					remedy.Textf("restore the correct file: clusterctl up %s", j.Cluster.Spec.Path), text, c.path)
+					remedy.Do("restore the correct file").Run("clusterctl", "up", j.Cluster.Spec.Path), text, c.path)
 			}
 		}
 	}

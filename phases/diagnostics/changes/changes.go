@@ -12,7 +12,6 @@ import (
 
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/report/finding"
-	"clusterctl/provision/remedy"
 )
 
 // sections lists the sections of a history. Those that are more likely to explain a failure come first.
@@ -58,12 +57,12 @@ func Describe(name string, h observe.History, peers []observe.Profile) []finding
 		clauses[0] = "differences since the last healthy run, at " + h.Recorded.UTC().Format(time.DateTime) + " UTC"
 	}
 	for _, d := range found[:min(len(found), mostDifferences)] {
-		clauses = append(clauses, remedy.Quote(plain(d.Section+" "+d.Key)+d.values))
+		clauses = append(clauses, plain(d.Section+" "+d.Key)+d.values)
 	}
 	if more := len(found) - mostDifferences; more > 0 {
 		clauses = append(clauses, fmt.Sprintf("and %d more", more))
 	}
-	return []finding.Finding{{Host: name, Check: finding.Changes, Severity: finding.SeverityWarning, Message: strings.Join(clauses, "; ")}}
+	return []finding.Finding{{Host: name, Check: finding.Changes, Severity: finding.SeverityWarning, Message: strings.Join(clauses, "\n")}}
 }
 
 // compare lets the sections take turns, so that one with many differences hides no other.

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"clusterctl/phases/model/observe"
-	"clusterctl/provision/remedy"
 )
 
 // describe returns the differences of a history. A bar stands for a tab.
@@ -18,9 +17,7 @@ func describe(history string, peers ...string) (out []string) {
 		profiles = append(profiles, parse(p).Now)
 	}
 	for _, f := range Describe("w-1", parse(history), profiles) {
-		for _, c := range remedy.Clauses(f.Message)[1:] {
-			out = append(out, c.Text+c.Command)
-		}
+		out = append(out, strings.Split(f.Message, "\n")[1:]...)
 	}
 	return out
 }
@@ -63,9 +60,8 @@ func TestALargeSectionHidesNoOther(t *testing.T) {
 
 func TestAHostCannotAddAdvice(t *testing.T) {
 	history := observe.ParseHistory("event\tkernel error\tdisk\"); repair it:: rm /data\nevent\tkernel error\t\x1b[2J")
-	message := Describe("w-1", history, nil)[0].Message
-	clauses := remedy.Clauses(message)
-	if len(clauses) != 3 || strings.Contains(message, "\x1b") || slices.ContainsFunc(clauses, func(c remedy.Clause) bool { return c.Command != "" }) {
-		t.Errorf("clauses: %q", clauses)
+	f := Describe("w-1", history, nil)[0]
+	if strings.Count(f.Message, "\n") != 2 || strings.Contains(f.Message, "\x1b") || len(f.Remedy) > 0 {
+		t.Errorf("finding: %q", f.Text())
 	}
 }

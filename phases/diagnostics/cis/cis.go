@@ -3,7 +3,6 @@
 package cis
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,8 +29,8 @@ const (
 type Item struct {
 	Number, Text string
 	Result       Result
-	Evidence     string      // what was found; empty where there is nothing to say
-	Remedy       remedy.Text // what to do about it; empty where the item passes or does not apply
+	Evidence     string       // what was found; empty where there is nothing to say
+	Remedy       remedy.Steps // what to do about it; empty where the item passes or does not apply
 }
 
 // rule is one recommendation. Exactly one of the functions, or a reason, is set. A function returns what is wrong, and
@@ -42,8 +41,8 @@ type rule struct {
 	etcd         func(Host) string    // asked of hosts that run etcd
 	host         func(Host) string    // asked of all nodes
 	cluster      func(Cluster) string // asked of the API's objects and the spec
-	judged       remedy.Text          // set where a person decides whether what was found is wrong: what to do then
-	mend         remedy.Text          // what to do where the spec cannot help, as it does otherwise
+	judged       remedy.Steps         // set where a person decides whether what was found is wrong: what to do then
+	mend         remedy.Steps         // what to do where the spec cannot help, as it does otherwise
 	none         string               // why it does not apply
 }
 
@@ -83,21 +82,23 @@ func (r rule) judge(hosts []Host, c Cluster) Item {
 		}
 	}
 	if item.Evidence = wrong; wrong != "" {
-		item.Result, item.Remedy = Fail, cmp.Or(r.mend, differs(c.Spec))
-		if r.judged != "" {
+		item.Result, item.Remedy = Fail, r.mend.Or(differs(c.Spec))
+		if len(r.judged) > 0 {
 			item.Result, item.Remedy = Review, r.judged
 		}
 	}
 	if wrong == "" && len(silent) > 0 {
 		item.Result, item.Evidence = Review, "no response from "+strings.Join(silent, ", ")
-		item.Remedy = remedy.Textf("diagnose the hosts: clusterctl doctor %s", c.Spec.Path)
+		item.Remedy = remedy.Do("diagnose the hosts").Run("clusterctl", "doctor", c.Spec.Path)
 	}
 	return item
 }
 
 // differs is what to do about most items that fail.
-func differs(s *spec.Cluster) remedy.Text {
-	return remedy.Textf("compare the cluster with the spec: clusterctl plan %s; if the plan shows changes, apply them with \"up\"; otherwise, see docs/guides/hardening.md", s.Path)
+func differs(s *spec.Cluster) remedy.Steps {
+	return remedy.Do("compare the cluster with the spec").Run("clusterctl", "plan", s.Path).
+		Then("if the plan shows changes, apply them with \"up\"").
+		Then("otherwise, see docs/guides/hardening.md")
 }
 
 // of returns what is asked of a host; nil: nothing.

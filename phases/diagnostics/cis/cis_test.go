@@ -10,6 +10,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -92,10 +93,10 @@ func TestWhatPeopleDoIsTheirsToJudge(t *testing.T) {
 		"5.6.4": "move the pods to a dedicated namespace",
 	}
 	for _, i := range Judge(hosts, c) {
-		if i.Number == "5.1.7" && (i.Result != Fail || i.Remedy != "delete these bindings") {
+		if i.Number == "5.1.7" && (i.Result != Fail || i.Remedy.String() != "delete these bindings") {
 			t.Errorf("%+v", i)
 		}
-		if remedy := want[i.Number]; remedy != "" && (i.Result != Review || string(i.Remedy) != remedy) {
+		if remedy := want[i.Number]; remedy != "" && (i.Result != Review || i.Remedy.String() != remedy) {
 			t.Errorf("%s: %s %q; %q", i.Number, i.Result, i.Evidence, i.Remedy)
 		}
 	}
@@ -119,15 +120,17 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 		"4.1.6":  {Result: Fail, Evidence: "cp-1: /etc/kubernetes/kubelet.conf is owned by jo:root"},
 		"4.2.1":  {Result: Pass},
 		"4.2.4":  {Result: Fail, Evidence: "cp-1: the kubelet setting readOnlyPort is 10255"},
-		"3.1.1":  {Result: Review, Evidence: "no OIDC issuer is configured (spec.authentication.jwt)", Remedy: "configure your OIDC provider (docs/guides/access.md)"},
-		"5.1.2":  {Result: Review, Evidence: "granted to: jo", Remedy: "delete unused bindings and restrict roles to specific resources"},
-		"5.2.2":  {Result: Review, Evidence: "not enforced in namespaces: shop", Remedy: "label these namespaces with pod-security.kubernetes.io/enforce=restricted"},
+		"3.1.1":  {Result: Review, Evidence: "no OIDC issuer is configured (spec.authentication.jwt)", Remedy: remedy.Do("configure your OIDC provider (docs/guides/access.md)")},
+		"5.1.2":  {Result: Review, Evidence: "granted to: jo", Remedy: remedy.Do("delete unused bindings and restrict roles to specific resources")},
+		"5.2.2":  {Result: Review, Evidence: "not enforced in namespaces: shop", Remedy: remedy.Do("label these namespaces with pod-security.kubernetes.io/enforce=restricted")},
 		"5.3.1":  {Result: Pass},
 	} {
 		if want.Result == Fail {
-			want.Remedy = "compare the cluster with the spec: clusterctl plan ../../../examples/local.yaml; if the plan shows changes, apply them with \"up\"; otherwise, see docs/guides/hardening.md"
+			want.Remedy = remedy.Do("compare the cluster with the spec").Run("clusterctl", "plan", "../../../examples/local.yaml").
+				Then("if the plan shows changes, apply them with \"up\"").
+				Then("otherwise, see docs/guides/hardening.md")
 		}
-		if got := items[number]; got.Result != want.Result || got.Evidence != want.Evidence || got.Remedy != want.Remedy {
+		if got := items[number]; got.Result != want.Result || got.Evidence != want.Evidence || !got.Remedy.Equal(want.Remedy) {
 			t.Errorf("%s: %s %q; %q, want %s %q; %q", number, got.Result, got.Evidence, got.Remedy, want.Result, want.Evidence, want.Remedy)
 		}
 	}

@@ -252,9 +252,9 @@ func openNamespaces(c Cluster) string {
 }
 
 // What to do about several items.
-const (
-	rights remedy.Text = "delete unused bindings and restrict roles to specific resources"
-	levels remedy.Text = "label these namespaces with pod-security.kubernetes.io/enforce=restricted"
+var (
+	rights = remedy.Do("delete unused bindings and restrict roles to specific resources")
+	levels = remedy.Do("label these namespaces with pod-security.kubernetes.io/enforce=restricted")
 )
 
 // policyRules are about what people do in the cluster. Most are theirs to judge.
@@ -266,9 +266,9 @@ func policyRules() []rule {
 		{number: "5.1.2", text: "access to Secrets is limited", cluster: whoMay([]string{"get", "list", "watch"}, "", "secrets"), judged: rights},
 		{number: "5.1.3", text: "roles do not use wildcards", cluster: wildcards, judged: rights},
 		{number: "5.1.4", text: "permission to create pods is limited", cluster: whoMay(create, "", "pods"), judged: rights},
-		{number: "5.1.5", text: "default service accounts do not automount tokens", cluster: defaultAccounts, judged: "use dedicated service accounts for pods that call the API, and disable token automounting for the default service accounts"},
-		{number: "5.1.6", text: "service account tokens are mounted only when needed", cluster: tokens, judged: "set automountServiceAccountToken to false in pods that do not call the API"},
-		{number: "5.1.7", text: "the system:masters group is not used", cluster: masters, mend: "delete these bindings"},
+		{number: "5.1.5", text: "default service accounts do not automount tokens", cluster: defaultAccounts, judged: remedy.Do("use dedicated service accounts for pods that call the API, and disable token automounting for the default service accounts")},
+		{number: "5.1.6", text: "service account tokens are mounted only when needed", cluster: tokens, judged: remedy.Do("set automountServiceAccountToken to false in pods that do not call the API")},
+		{number: "5.1.7", text: "the system:masters group is not used", cluster: masters, mend: remedy.Do("delete these bindings")},
 		{number: "5.1.8", text: "bind and escalate permissions are limited", cluster: whoMay([]string{"bind", "escalate"}, authorization, "clusterroles", "roles"), judged: rights},
 		{number: "5.1.9", text: "permission to create PersistentVolumes is limited", cluster: whoMay(create, "", "persistentvolumes"), judged: rights},
 		{number: "5.1.10", text: "access to nodes/proxy is limited", cluster: whoMay([]string{"get", "create"}, "", "nodes/proxy"), judged: rights},
@@ -289,15 +289,15 @@ func policyRules() []rule {
 		{number: "5.2.11", text: "hostPath volumes are rejected", cluster: enforces("baseline"), judged: levels},
 		{number: "5.2.12", text: "host ports are rejected", cluster: enforces("baseline"), judged: levels},
 		{number: "5.2.13", text: "containers with an unmasked /proc are rejected", cluster: enforces("baseline"), judged: levels},
-		{number: "5.3.1", text: "NetworkPolicies are enforced", cluster: enforcedPolicies, judged: "check that your CNI enforces NetworkPolicies; with flannel, set spec.network.networkPolicies: enforce"},
-		{number: "5.3.2", text: "every namespace has a NetworkPolicy", cluster: openNamespaces, judged: "in each of these namespaces, add a NetworkPolicy that denies unneeded traffic"},
-		{number: "5.4.1", text: "Secrets are mounted as files", cluster: secretsInEnvironment, judged: "mount the Secrets as volumes in these pods"},
-		{number: "5.4.2", text: "Secrets are kept in an external store (optional)", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "if you use an external secret store, install an operator that reads from it"},
-		{number: "5.5.1", text: "image provenance is verified", cluster: func(Cluster) string { return "clusterctl does not verify workload images" }, judged: "install a signature-verifying admission webhook through spec.addons"},
-		{number: "5.6.1", text: "namespaces separate teams", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "create a namespace for each team"},
+		{number: "5.3.1", text: "NetworkPolicies are enforced", cluster: enforcedPolicies, judged: remedy.Do("check that your CNI enforces NetworkPolicies").Then("with flannel, set spec.network.networkPolicies: enforce")},
+		{number: "5.3.2", text: "every namespace has a NetworkPolicy", cluster: openNamespaces, judged: remedy.Do("in each of these namespaces, add a NetworkPolicy that denies unneeded traffic")},
+		{number: "5.4.1", text: "Secrets are mounted as files", cluster: secretsInEnvironment, judged: remedy.Do("mount the Secrets as volumes in these pods")},
+		{number: "5.4.2", text: "Secrets are kept in an external store (optional)", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: remedy.Do("if you use an external secret store, install an operator that reads from it")},
+		{number: "5.5.1", text: "image provenance is verified", cluster: func(Cluster) string { return "clusterctl does not verify workload images" }, judged: remedy.Do("install a signature-verifying admission webhook through spec.addons")},
+		{number: "5.6.1", text: "namespaces separate teams", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: remedy.Do("create a namespace for each team")},
 		{number: "5.6.2", text: "the default seccomp profile is applied", none: "the kubelet applies the profile to all pods (see item 4.2.14)"},
-		{number: "5.6.3", text: "pods set a securityContext", cluster: withoutContext, judged: "add a securityContext to the pod templates"},
-		{number: "5.6.4", text: "the default namespace is not used", cluster: inDefault, judged: "move the pods to a dedicated namespace"},
+		{number: "5.6.3", text: "pods set a securityContext", cluster: withoutContext, judged: remedy.Do("add a securityContext to the pod templates")},
+		{number: "5.6.4", text: "the default namespace is not used", cluster: inDefault, judged: remedy.Do("move the pods to a dedicated namespace")},
 	}
 }
 

@@ -100,7 +100,7 @@ func etcdRules() []rule {
 	}
 }
 
-const logins remedy.Text = "configure your OIDC provider (docs/guides/access.md)"
+var logins = remedy.Do("configure your OIDC provider (docs/guides/access.md)")
 
 // settingRules are about how people log in, and what is written down about them.
 func settingRules() []rule {

@@ -30,7 +30,7 @@ func (p Programs) Link(b *bundle.Bundle) error {
 			continue
 		}
 		if !ok {
-			return remedy.With(fmt.Errorf("the bundle for %s does not include %s", b.Kubernetes, name), "rebuild the bundle with the conformance tests: %s --with %s", b.BuildCommand(), release.Conformance)
+			return remedy.With(fmt.Errorf("the bundle for %s does not include %s", b.Kubernetes, name), remedy.Do("rebuild the bundle with the conformance tests").Run(b.BuildCommand()...).Args("--with", release.Conformance))
 		}
 		blob, err := filepath.Abs(b.Path(a))
 		if err != nil {

@@ -39,7 +39,7 @@ func (r Results) Verdict() error {
 func (r Run) ReadResults() (Results, error) {
 	text, err := os.ReadFile(r.report())
 	if err != nil {
-		return Results{}, remedy.With(fmt.Errorf("the test suite did not finish: %w", err), "check the end of the log: tail %s", r.log())
+		return Results{}, remedy.With(fmt.Errorf("the test suite did not finish: %w", err), remedy.Do("check the end of the log").Run("tail", r.log()))
 	}
 	var file struct {
 		Suites []struct {

@@ -17,9 +17,9 @@ type Adoption struct {
 	Stage state.AdoptionStage `json:"stage"`
 	Since time.Time           `json:"since"`
 	// RollbackUntil is when the first of kubeadm's certificates expires. It is omitted once finalizing has started.
-	RollbackUntil time.Time   `json:"rollbackUntil,omitzero"`
-	Message       string      `json:"message"`
-	Remedy        remedy.Text `json:"remedy"`
+	RollbackUntil time.Time    `json:"rollbackUntil,omitzero"`
+	Message       string       `json:"message"`
+	Remedy        remedy.Steps `json:"remedy"`
 
 	resume *remedy.Repair
 }
@@ -27,7 +27,7 @@ type Adoption struct {
 // advise returns a problem with its remedy. While an adoption is unfinished, other commands are refused, so only the
 // adoption's own remedy applies.
 func (a *Adoption) advise(f finding.Finding) finding.Finding {
-	if a != nil && f.Remedy != "" && (a.Stage == state.Converting || a.Stage == state.RollingBack) {
+	if a != nil && len(f.Remedy) > 0 && (a.Stage == state.Converting || a.Stage == state.RollingBack) {
 		f.Remedy, f.Repair = a.Remedy, a.resume
 	}
 	return f
@@ -48,7 +48,7 @@ func adoptionOf(c *cluster.Model) *Adoption {
 		return nil
 	}
 	out := &Adoption{Stage: a.Stage, Since: a.Since, Remedy: pending.CloseAdoption(*a, c.Spec.Path), Message: "the adoption from kubeadm is open"}
-	out.resume = pending.List(pending.Records{Spec: c.Spec.Path, Adoption: a})[0].Repair("finish the adoption or its rollback")
+	out.resume = pending.List(pending.Records{Spec: c.Spec.Path, Adoption: a})[0].Repair(remedy.Do("finish the adoption or its rollback"))
 	if a.Stage != state.Converted {
 		out.Message += " and unfinished"
 	}

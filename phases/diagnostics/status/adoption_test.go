@@ -13,13 +13,13 @@ import (
 )
 
 func TestUnfinishedAdoptionReplacesRemedies(t *testing.T) {
-	problem := finding.Finding{Remedy: "run up"}
-	for adoption, want := range map[*Adoption]remedy.Text{
-		nil: "run up",
-		{Stage: state.Converted, Remedy: "finalize"}: "run up",
-		{Stage: state.Converting, Remedy: "resume"}:  "resume",
+	problem := finding.Finding{Remedy: remedy.Do("run up")}
+	for adoption, want := range map[*Adoption]remedy.Steps{
+		nil: remedy.Do("run up"),
+		{Stage: state.Converted, Remedy: remedy.Do("finalize")}: remedy.Do("run up"),
+		{Stage: state.Converting, Remedy: remedy.Do("resume")}:  remedy.Do("resume"),
 	} {
-		if got := adoption.advise(problem).Remedy; got != want {
+		if got := adoption.advise(problem).Remedy; !got.Equal(want) {
 			t.Errorf("%+v: remedy %q, want %q", adoption, got, want)
 		}
 	}
@@ -37,8 +37,8 @@ func TestUnfinishedAdoptionHidesOnlyUnconvertedServices(t *testing.T) {
 func TestUnfinishedAdoptionIsTheRepair(t *testing.T) {
 	c := &cluster.Model{}
 	c.Spec, c.Adoption = &spec.Cluster{Path: "dev.yaml"}, &state.Adoption{Stage: state.Converting}
-	step := adoptionOf(c).advise(finding.Finding{Remedy: "run up"}).Repair.Text()
-	if step != "finish the adoption or its rollback: clusterctl adopt dev.yaml" {
+	step := adoptionOf(c).advise(finding.Finding{Remedy: remedy.Do("run up")}).Repair.Steps()
+	if step.String() != "finish the adoption or its rollback: clusterctl adopt dev.yaml" {
 		t.Errorf("step %q", step)
 	}
 }

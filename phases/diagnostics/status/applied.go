@@ -65,6 +65,6 @@ func newerVersions(applied release.Release, hosts []Host) []finding.Finding {
 		return nil
 	}
 	note := warning("", "a bundle from this clusterctl has newer components than the cluster: "+strings.Join(newer, ", "))
-	note.Code, note.Remedy = "newer-components", remedy.Textf("to update them with the next \"up\", rebuild the bundle: clusterctl bundle build --kubernetes %s", applied.Kubernetes)
+	note.Code, note.Remedy = "newer-components", remedy.Do("to update them with the next \"up\", rebuild the bundle").Run("clusterctl", "bundle", "build", "--kubernetes", applied.Kubernetes)
 	return []finding.Finding{note}
 }

@@ -34,7 +34,7 @@ func TestDesiredVersionsComeFromTheAppliedBundle(t *testing.T) {
 		}
 		notes := newerVersions(got, hosts)
 		if len(notes) != 1 || notes[0].Blocks() || !strings.Contains(notes[0].Message, "containerd "+r.Version("containerd")+" instead of v1.7.0") ||
-			notes[0].Remedy != `to update them with the next "up", rebuild the bundle: clusterctl bundle build --kubernetes v1.37.2` {
+			notes[0].Remedy.String() != `to update them with the next "up", rebuild the bundle: clusterctl bundle build --kubernetes v1.37.2` {
 			t.Errorf("%s: notes %+v", name, notes)
 		}
 	}

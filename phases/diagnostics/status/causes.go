@@ -65,13 +65,13 @@ func (s *Status) blameOldCAs(specPath string, trusted []byte, note func(finding.
 		}
 		s.Problems = slices.DeleteFunc(s.Problems, ofHost)
 		note(finding.Finding{Host: h.Name, Code: oldCACode, Subject: h.Name, Message: "the node is unhealthy, and the host does not have the current cluster CA; it has probably missed a rotation",
-			Scope: finding.Scope{Layer: finding.Host}}.With(remedy.Up("install the current certificates", specPath)))
+			Scope: finding.Scope{Layer: finding.Host}}.With(remedy.Up(remedy.Do("install the current certificates"), specPath)))
 	}
 }
 
 // blameFaulty marks the problems of the components that run and do not serve, while others of their kind do.
 func (s *Status) blameFaulty(specPath string) {
-	blame := func(name string, symptom, cause finding.Layer, r *remedy.Repair, more ...remedy.Text) {
+	blame := func(name string, symptom, cause finding.Layer, r *remedy.Repair, more ...remedy.Steps) {
 		explained := slices.ContainsFunc(s.Problems, func(f finding.Finding) bool { return f.Host == name && IsCause(f) })
 		i := slices.IndexFunc(s.Problems, func(f finding.Finding) bool { return f.Host == name && f.Scope == finding.SymptomOf(symptom) })
 		if i >= 0 && !explained && s.Adoption == nil && slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Name == name }) {
@@ -80,14 +80,13 @@ func (s *Status) blameFaulty(specPath string) {
 		}
 	}
 	restart := func(name, unit string) *remedy.Repair {
-		return remedy.OnHost(remedy.RestartUnit, "check the host's disk and network; if they work, restart the unit", specPath, name, "systemctl", "restart", unit)
+		return remedy.OnHost(remedy.RestartUnit, remedy.Do("check the host's disk and network").Then("if they work, restart the unit"), specPath, name, "systemctl", "restart", unit)
 	}
 	for _, m := range s.Etcd {
 		switch {
 		case m.knowsLeader || m.stopped || !slices.ContainsFunc(s.Etcd, func(other Member) bool { return other.Healthy }):
 		case m.leaderless:
-			blame(m.Name, finding.Etcd, finding.Network, nil, remedy.Textf("the other members have a quorum, so repair the network between them and this host on TCP port %d; %s",
-				components.EtcdPeerPort, journal(specPath, m.Name, "etcd.service")))
+			blame(m.Name, finding.Etcd, finding.Network, nil, remedy.Join(remedy.Do("the other members have a quorum, so repair the network between them and this host on TCP port %d", components.EtcdPeerPort), journal(specPath, m.Name, "etcd.service")))
 		default:
 			blame(m.Name, finding.Etcd, finding.Etcd, restart(m.Name, "etcd.service"))
 		}

@@ -16,7 +16,7 @@ func TestStatusNamesTheFaultyMemberFirst(t *testing.T) {
 		s := Status{Hosts: []Host{{Name: "b"}}, Etcd: []Member{{Name: "a", Healthy: true, knowsLeader: true}, bad},
 			Problems: []finding.Finding{symptomf(finding.API, "a", "API server on a is not ready"), symptomf(finding.Etcd, "b", "etcd member b: fault")}}
 		s.blameFaulty("s")
-		if first := slices.MinFunc(s.Problems, byCause); first.Host != "b" || !strings.HasPrefix(string(first.Remedy), want) {
+		if first := slices.MinFunc(s.Problems, byCause); first.Host != "b" || !strings.HasPrefix(first.Remedy.String(), want) {
 			t.Errorf("the first problem is %+v, want %q", first, want)
 		}
 	}

@@ -24,9 +24,9 @@ func otherMachine(h Host, n corev1.Node) []finding.Finding {
 	if h.Node != NodeReady || own == "" || reported == "" || own == reported {
 		return nil
 	}
-	f := faultf(h.Name, "node %s has the machine ID %s, but its host has %s, so a copy of the host probably runs a second kubelet", h.Name, remedy.Quote(reported), remedy.Quote(own))
+	f := faultf(h.Name, "node %s has the machine ID %s, but its host has %s, so a copy of the host probably runs a second kubelet", h.Name, reported, own)
 	f.Code, f.Layer = secondMachineCode, finding.Host
-	f.Remedy = remedy.Join(finding.CopyRemedy, "if you have changed the host's machine ID instead, restart its kubelet")
+	f.Remedy = remedy.Join(finding.CopyRemedy, remedy.Do("if you have changed the host's machine ID instead, restart its kubelet"))
 	return []finding.Finding{f}
 }
 

@@ -29,6 +29,6 @@ func (s *Status) readDetachedPods(ctx context.Context, e *engine.Env, note func(
 		}
 		f := finding.Finding{Host: p.Spec.NodeName, Code: ExtraPodCode,
 			Message: fmt.Sprintf("pod %s/%s runs in addition to the replicas of %s, because the drain of %s has not finished", p.Namespace, p.Name, owner, p.Spec.NodeName)}
-		note(f.With(remedy.Up("if no run is in progress, end the drain", e.Cluster.Spec.Path)))
+		note(f.With(remedy.Up(remedy.Do("if no run is in progress, end the drain"), e.Cluster.Spec.Path)))
 	}
 }

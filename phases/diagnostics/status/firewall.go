@@ -26,7 +26,7 @@ func (s *Status) compareFirewalls(c *cluster.Model, note func(finding.Finding)) 
 			}
 			f := onHost(faultf(h.Name, "%s blocks pod traffic from %s, because its list of hosts is outdated", firewall, prose.Few(blocked)))
 			f.Code, f.Scope = firewallCode, finding.Scope{Layer: finding.Network}
-			note(f.With(remedy.Up("update the firewall", c.Spec.Path)))
+			note(f.With(remedy.Up(remedy.Do("update the firewall"), c.Spec.Path)))
 		}
 	}
 }

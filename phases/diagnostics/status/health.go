@@ -60,6 +60,6 @@ func judgeLeader(spec string, members []Member, note func(finding.Finding)) {
 	case count(func(m Member) bool { return m.leaderless }) == 0 && 2*stopped < len(members):
 		f = symptomf(finding.Etcd, "", "cannot determine whether etcd has a leader: %d of %d members could not be checked", len(members)-stopped, len(members))
 	}
-	f.Remedy = remedy.Textf("find the cause and the recovery steps: clusterctl doctor %s", spec)
+	f.Remedy = remedy.Do("find the cause and the recovery steps").Run("clusterctl", "doctor", spec)
 	note(f)
 }

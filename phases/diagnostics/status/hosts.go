@@ -88,7 +88,7 @@ func (h *Host) readRenewal() {
 // hostProblems judges the vitals of a host.
 func hostProblems(ctx context.Context, e *engine.Env, h inventory.Host, v observe.Vitals) []finding.Finding {
 	if v.Err != nil {
-		return []finding.Finding{{Host: h.Name, Code: finding.Reachable, Message: unreachableText(h.Name, v.Err)}}
+		return []finding.Finding{unreachable(h.Name, v.Err)}
 	}
 	spec := e.Cluster.Spec.Path
 	unstable := crashes(ctx, e, h.Name, v)
@@ -98,15 +98,18 @@ func hostProblems(ctx context.Context, e *engine.Env, h inventory.Host, v observ
 	return slices.Concat(etcdDisk(h.Name, v), inactiveUnits(h.Name, v), foreignNetworks(h.Name, e.Cluster.Network(), v), lostAddress(h, v), failed(spec, h.Name, v), unstable)
 }
 
-// unreachableText names the host once, although an error of the SSH transport starts with the name too.
-func unreachableText(name string, err error) string {
+// unreachable names the host once, although an error of the SSH transport starts with the name too.
+func unreachable(name string, err error) finding.Finding {
+	f := finding.Finding{Host: name, Code: finding.Reachable, Message: name + " cannot be reached: "}
 	if away, ok := errors.AsType[*host.UnreachableError](err); ok && away.Host == name {
-		return fmt.Sprintf("%s cannot be reached: %s", name, remedy.Join(remedy.Text(fmt.Sprintf("%s: %v", away.Addr, away.Err)), away.Remedy))
+		return f.WithError(remedy.With(fmt.Errorf("%s: %w", away.Addr, away.Err), away.Remedy))
 	}
 	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Host == name {
-		return fmt.Sprintf("cannot read the status of %s, because a command failed on the host; %s", name, cmp.Or(exit.Said(), fmt.Sprintf("exit code %d", exit.Code)))
+		f.Message = fmt.Sprintf("cannot read the status of %s, because a command failed on the host:\n%s", name, cmp.Or(exit.Said(), fmt.Sprintf("exit code %d", exit.Code)))
+		return f
 	}
-	return name + " cannot be reached: " + strings.TrimPrefix(err.Error(), name+": ")
+	f.Message += strings.TrimPrefix(err.Error(), name+": ")
+	return f
 }
 
 func inactiveUnits(name string, v observe.Vitals) (out []finding.Finding) {
@@ -141,7 +144,7 @@ func lostAddress(h inventory.Host, v observe.Vitals) []finding.Finding {
 		have = append(have, p.Addr().String())
 	}
 	f := onHost(faultf(h.Name, "the host no longer has its address %s (current addresses: %s)", h.Address, strings.Join(have, ", ")))
-	f.Code, f.Remedy = "address", "restore the address, or update it in the spec and run: clusterctl up SPEC"
+	f.Code, f.Remedy = "address", remedy.Do("restore the address, or update it in the spec and run").Run("clusterctl", "up", "SPEC")
 	return []finding.Finding{f}
 }
 
@@ -162,7 +165,7 @@ func etcdDisk(name string, v observe.Vitals) []finding.Finding {
 	default:
 		return nil
 	}
-	return []finding.Finding{{Host: name, Subject: name, Code: "disk", Remedy: "free up space or enlarge the file system",
+	return []finding.Finding{{Host: name, Subject: name, Code: "disk", Remedy: remedy.Do("free up space or enlarge the file system"),
 		Message: fmt.Sprintf("the file system of %s is almost full: only %s free", components.EtcdDataDir, left)}}
 }
 
@@ -199,13 +202,13 @@ func uncheckedRestarts(h Host) []finding.Finding {
 // failed reports the scheduled jobs whose last run failed.
 func failed(spec, name string, v observe.Vitals) (out []finding.Finding) {
 	for _, unit := range v.Failed {
-		again := remedy.OnHost(remedy.StartUnit, "then run the unit again", spec, name, "systemctl", "start", unit)
+		again := remedy.OnHost(remedy.StartUnit, remedy.Do("then run the unit again"), spec, name, "systemctl", "start", unit)
 		out = append(out, finding.Finding{Host: name, Subject: name, Message: unit + " has failed", Scope: finding.Scope{Layer: finding.Node},
-			Remedy: remedy.Join(journal(spec, name, unit), again.Text()), Repair: remedy.Run(again.Kind, "run the failed unit again", again.Command)})
+			Remedy: remedy.Join(journal(spec, name, unit), again.Steps()), Repair: remedy.Run(again.Kind, remedy.Do("run the failed unit again"), again.Command)})
 	}
 	return out
 }
 
-func journal(spec, name, unit string) remedy.Text {
-	return remedy.Textf("read the unit's log: clusterctl ssh %s %s --root -- journalctl --unit %s", spec, name, unit)
+func journal(spec, name, unit string) remedy.Steps {
+	return remedy.Do("read the unit's log").Run("clusterctl", "ssh", spec, name, "--root", "--", "journalctl", "--unit", unit)
 }

@@ -48,7 +48,7 @@ func (s *Status) probePathMTUs(ctx context.Context, e *engine.Env, parallel int,
 		}
 		f := onHost(faultf(h.Name, "packets of %d bytes to %s are lost, but small ones arrive, so the network between them has a lower MTU than the hosts", mtu, peer.Name))
 		f.Code, f.Scope = "path-mtu", finding.Scope{Layer: finding.Network, Peer: peer.Name, Class: "path-mtu"}
-		note(f.With(&remedy.Repair{Action: "raise the MTU of the switch ports, routers and tunnels between the hosts, or lower the MTU of all hosts"}))
+		note(f.With(&remedy.Repair{Action: remedy.Do("raise the MTU of the switch ports, routers and tunnels between the hosts, or lower the MTU of all hosts")}))
 		return nil
 	})
 }

@@ -137,7 +137,7 @@ func TestAHostKnowsBestHowLongItsCertificatesLast(t *testing.T) {
 	if got := lines(found); !slices.Equal(got, want) {
 		t.Fatalf("%q, want %q", got, want)
 	}
-	if step := found[0].Repair.Text(); step != "run the failed unit again: clusterctl ssh dev.yaml cp-1 --root -- systemctl start clusterctl-renewal.service" {
+	if step := found[0].Repair.Steps(); step.String() != "run the failed unit again: clusterctl ssh dev.yaml cp-1 --root -- systemctl start clusterctl-renewal.service" {
 		t.Errorf("step %q", step)
 	}
 }

@@ -69,7 +69,7 @@ func TestWhatFailsSaysSinceWhen(t *testing.T) {
 func TestEtcdWithoutALeaderPointsToDoctor(t *testing.T) {
 	var found []finding.Finding
 	(&Status{Etcd: []Member{{}}}).judge("dev.yaml", true, func(f finding.Finding) { found = append(found, f) })
-	if len(found) != 1 || found[0].Remedy != "find the cause and the recovery steps: clusterctl doctor dev.yaml" {
+	if len(found) != 1 || found[0].Remedy.String() != "find the cause and the recovery steps: clusterctl doctor dev.yaml" {
 		t.Errorf("found %+v", found)
 	}
 }

@@ -24,7 +24,7 @@ type StandbyHost struct {
 
 // Standby lists the standby hosts, and warns of those that cannot be started now or soon.
 func Standby(c *cluster.Model, now time.Time) (hosts []StandbyHost, warnings []finding.Finding) {
-	up := remedy.Textf("to start, update and stop the host: clusterctl up %s", c.Spec.Path)
+	up := remedy.Do("to start, update and stop the host").Run("clusterctl", "up", c.Spec.Path)
 	for _, h := range c.Inventory.Hosts {
 		if !c.OnStandby(h.Name) {
 			continue
@@ -32,13 +32,13 @@ func Standby(c *cluster.Model, now time.Time) (hosts []StandbyHost, warnings []f
 		entry := c.Scaled(h.Name)
 		ends := entry.Installed.Expires.UTC()
 		hosts = append(hosts, StandbyHost{h.Name, h.Pool, cmp.Or(string(entry.Phase), unknown), entry.Available(now), ends})
-		warn := func(do remedy.Text, message string) {
+		warn := func(do remedy.Steps, message string) {
 			f := onHost(warning(h.Name, message))
 			f.Remedy = do
 			warnings = append(warnings, f)
 		}
 		if entry.Failure != "" && !entry.Stuck() {
-			warn("check the machine and its power settings", entry.Failure)
+			warn(remedy.Do("check the machine and its power settings"), entry.Failure)
 		}
 		switch {
 		case entry.Phase == "":
@@ -59,9 +59,9 @@ func stuckScaleDowns(c *cluster.Model) (out []finding.Finding) {
 			continue
 		}
 		f := finding.Finding{Host: h.Name, Check: finding.Status, Severity: finding.SeverityError,
-			Subject: h.Name, Message: "the scale-down is stuck: " + entry.Failure, Remedy: "check the machine and its power settings"}
+			Subject: h.Name, Message: "the scale-down is stuck: " + entry.Failure, Remedy: remedy.Do("check the machine and its power settings")}
 		if entry.Phase == scaling.Draining {
-			f.Remedy = "let the pod be evicted, or delete it"
+			f.Remedy = remedy.Do("let the pod be evicted, or delete it")
 		}
 		out = append(out, f)
 	}

@@ -247,7 +247,7 @@ func (s *Status) readProofs(spec string, note func(finding.Finding)) {
 		}
 		if !p.At.IsZero() && s.At.Sub(p.At) > longProven {
 			note(finding.Finding{Host: p.Host, Subject: p.Host, Message: fmt.Sprintf("no etcd restore test has succeeded since %s", p.At.UTC().Format(time.DateOnly)),
-				Remedy: remedy.Textf("run a restore test: clusterctl etcd restore %s --from %s:latest --verify-only", spec, p.Host)})
+				Remedy: remedy.Do("run a restore test").Run("clusterctl", "etcd", "restore", spec, "--from", p.Host+":latest", "--verify-only")})
 		}
 	}
 }
@@ -343,7 +343,7 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 		f := symptomf(finding.API, "", "cannot list nodes: %v", err)
 		if apierrors.IsForbidden(err) {
 			f.Symptom = false
-			f = f.With(remedy.Up("restore the admin role binding", e.Cluster.Spec.Path))
+			f = f.With(remedy.Up(remedy.Do("restore the admin role binding"), e.Cluster.Spec.Path))
 		}
 		note(f)
 		for i := range s.Hosts {
@@ -485,7 +485,7 @@ func shortages(spec string, n corev1.Node) []finding.Finding {
 	for _, c := range n.Status.Conditions {
 		if command := consumers[c.Type]; command != "" && c.Status == corev1.ConditionTrue {
 			out = append(out, finding.Finding{Host: n.Name, Subject: n.Name, Message: fmt.Sprintf("the node has %s and might reject or evict pods", c.Type),
-				Remedy: remedy.Textf("find and reduce the resource usage: clusterctl ssh %s %s -- %s", spec, n.Name, command), Scope: finding.Scope{Layer: finding.Node}})
+				Remedy: remedy.Do("find and reduce the resource usage").Run("clusterctl", "ssh", spec, n.Name, "--", command), Scope: finding.Scope{Layer: finding.Node}})
 		}
 	}
 	return out

@@ -16,7 +16,6 @@ import (
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/report/finding"
-	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -59,7 +58,7 @@ func stuckNodes(ctx context.Context, api kubernetes.Interface, now time.Time) (m
 	for _, e := range events.Items {
 		ofNode := slices.Contains(sandboxFailures, e.Reason) || e.Reason == "FailedMount" && strings.Contains(e.Message, tokenVolume)
 		if ofNode && e.Source.Host != "" {
-			failures[e.InvolvedObject.UID], nodes[e.Source.Host] = remedy.Quote(e.Message), true
+			failures[e.InvolvedObject.UID], nodes[e.Source.Host] = e.Message, true
 		}
 	}
 	out := map[string]string{}

@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -85,7 +86,7 @@ func (s *Status) readLeaseWebhooks(ctx context.Context, e *engine.Env) {
 		}
 		f := warning("", fmt.Sprintf("webhook %s (%s %q) matches Leases in kube-system%s; if it is slow or fails, it delays the virtual IP's failover and can stop the controllers",
 			w.Name, w.Kind, w.Configuration, unless))
-		f.Code, f.Remedy = "lease-webhooks", "exclude kube-system in the webhook's namespace selector, or Leases in its rules"
+		f.Code, f.Remedy = "lease-webhooks", remedy.Do("exclude kube-system in the webhook's namespace selector, or Leases in its rules")
 		s.Warnings = append(s.Warnings, f)
 	}
 }

@@ -156,7 +156,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 		text += "\nlast log lines:\n" + log
 	}
 	if lacksToken(pod, s.Name, text+log) {
-		return faultf(itself, p.change(pod, "to mount the service account token, set automountServiceAccountToken to true in the pod spec"), "%s", text)
+		return faultf(itself, p.change(pod, remedy.Do("to mount the service account token, set automountServiceAccountToken to true in the pod spec")), "%s", text)
 	}
 	return faultf(itself, p.afterCrash(pod, s.Name, ended, previous), "%s", text)
 }
@@ -173,14 +173,14 @@ func lacksToken(pod corev1.Pod, container, said string) bool {
 }
 
 // afterCrash says what to do about a container that ended.
-func (p *path) afterCrash(pod corev1.Pod, name string, end *corev1.ContainerStateTerminated, previous bool) remedy.Text {
+func (p *path) afterCrash(pod corev1.Pod, name string, end *corev1.ContainerStateTerminated, previous bool) remedy.Steps {
 	starved := end.Reason == "OOMKilled" || strings.Contains(end.Message, "OOM-killed") // before it began
 	more := p.moreMemory(pod, name)
 	switch {
-	case starved && more != "":
+	case starved && len(more) > 0:
 		return more
 	case end.Reason == "StartError":
-		return p.change(pod, "correct the container's command or image")
+		return p.change(pod, remedy.Do("correct the container's command or image"))
 	case previous:
 		return p.logs(pod, name, " --previous")
 	}
@@ -195,20 +195,18 @@ func times(n int32) string {
 }
 
 // moreMemory advises twice the limit of a container; empty where it has none, or nothing that its pod is made from.
-func (p *path) moreMemory(pod corev1.Pod, name string) remedy.Text {
+func (p *path) moreMemory(pod corev1.Pod, name string) remedy.Steps {
 	i := slices.IndexFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == name })
 	if i < 0 || pod.Spec.Containers[i].Resources.Limits.Memory().IsZero() || len(p.makers) == 0 {
-		return ""
+		return nil
 	}
 	limit := pod.Spec.Containers[i].Resources.Limits.Memory().DeepCopy()
 	limit.Add(limit)
-	return remedy.Textf("raise the memory limit: clusterctl kubectl %s -- set resources %s -n %s -c %s --limits=memory=%s",
-		p.Spec, p.makers[0].ref(), p.Namespace, name, limit.String())
+	return remedy.Do("raise the memory limit").Run("clusterctl", "kubectl", p.Spec, "--", "set", "resources", p.makers[0].ref(), "-n", p.Namespace, "-c", name, "--limits=memory="+limit.String())
 }
 
-func (p *path) logs(pod corev1.Pod, container, which string) remedy.Text {
-	return remedy.Textf("read the full log: clusterctl kubectl %s -- logs -n %s %s -c %s",
-		p.Spec, pod.Namespace, pod.Name, append([]string{container}, strings.Fields(which)...))
+func (p *path) logs(pod corev1.Pod, container, which string) remedy.Steps {
+	return remedy.Do("read the full log").Run("clusterctl", "kubectl", p.Spec, "--", "logs", "-n", pod.Namespace, pod.Name, "-c").Args(append([]string{container}, strings.Fields(which)...)...)
 }
 
 // lastLines returns the end of a container's log; empty where nobody has it any more.
@@ -232,27 +230,26 @@ func (p *path) notPulled(pod corev1.Pod, s corev1.ContainerStatus) error {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(why, part) })
 	}
 	by, node := registry, pod.Spec.NodeName
-	do := remedy.Textf("try pulling the image on the host: clusterctl ssh %s %s --root -- crictl pull %s", p.Spec, node, s.Image)
-	correct := remedy.Textf("correct the name of the image: clusterctl kubectl %s -- set image %s -n %s %s=IMAGE", p.Spec, p.template(pod), pod.Namespace, s.Name)
+	do := remedy.Do("try pulling the image on the host").Run("clusterctl", "ssh", p.Spec, node, "--root", "--", "crictl", "pull", s.Image)
+	correct := remedy.Do("correct the name of the image").Run("clusterctl", "kubectl", p.Spec, "--", "set", "image", p.template(pod), "-n", pod.Namespace, s.Name+"=IMAGE")
 	why = strings.ReplaceAll(why, s.Image, "") // The kubelet quotes the image's name, which its author chooses.
 	switch {
 	case s.State.Waiting.Reason == "InvalidImageName":
 		do = correct
 	case says("destination policy:"):
-		do = "make the registry name only HTTPS servers in public ranges or in its own kind of range, or relax containerd's policy (docs/guides/registries.md)"
+		do = remedy.Do("make the registry name only HTTPS servers in public ranges or in its own kind of range, or relax containerd's policy (docs/guides/registries.md)")
 	case says("dial tcp: lookup "):
-		do = remedy.Textf("check that the host can resolve the registry: clusterctl ssh %s %s -- getent hosts %s", p.Spec,
-			node, server)
+		do = remedy.Do("check that the host can resolve the registry").Run("clusterctl", "ssh", p.Spec, node, "--", "getent", "hosts", server)
 	case says("no space left on device"):
 		by = engine
-		do = remedy.Textf("check disk usage on the host and free up space: clusterctl ssh %s %s -- 'df -h; df -i'", p.Spec, node)
+		do = remedy.Do("check disk usage on the host and free up space").Run("clusterctl", "ssh", p.Spec, node, "--", "df -h; df -i")
 	case says("429 Too Many Requests", "toomanyrequests"):
-		do = remedy.Textf("add a mirror or credentials to spec.registries, and run: clusterctl up %s", p.Spec)
+		do = remedy.Do("add a mirror or credentials to spec.registries, and run").Run("clusterctl", "up", p.Spec)
 	case says("x509: certificate signed by unknown authority"):
-		do = remedy.Textf("set caPath in spec.registries to the registry's CA, and run: clusterctl up %s", p.Spec)
+		do = remedy.Do("set caPath in spec.registries to the registry's CA, and run").Run("clusterctl", "up", p.Spec)
 	case says("unauthorized", "authorization failed", "403 Forbidden", "401 Unauthorized"):
-		do = remedy.Textf("correct the image name, or add an image pull secret; to list the existing Secrets, run: clusterctl kubectl %s -- get secrets -n %s",
-			p.Spec, pod.Namespace)
+		do = remedy.Do("correct the image name, or add an image pull secret").
+			Then("to list the existing Secrets, run").Run("clusterctl", "kubectl", p.Spec, "--", "get", "secrets", "-n", pod.Namespace)
 	case says("not found", "manifest unknown"):
 		do = correct
 	}
@@ -284,13 +281,12 @@ func (p *path) edit(pod corev1.Pod) []string {
 }
 
 // change adds the command that applies a change to a pod's spec.
-func (p *path) change(pod corev1.Pod, what remedy.Text) remedy.Text {
+func (p *path) change(pod corev1.Pod, what remedy.Steps) remedy.Steps {
 	command := p.edit(pod)
 	if command[0] == "replace" {
-		return remedy.Textf("%s; then recreate %s from your corrected manifest file: clusterctl kubectl %s -- %s",
-			what, p.template(pod), p.Spec, command)
+		return remedy.Join(what, remedy.Do("then recreate %s from your corrected manifest file", p.template(pod)).Run("clusterctl", "kubectl", p.Spec, "--").Args(command...))
 	}
-	return remedy.Textf("%s; to edit the workload, run: clusterctl kubectl %s -- %s", what, p.Spec, command)
+	return remedy.Join(what, remedy.Do("to edit the workload, run").Run("clusterctl", "kubectl", p.Spec, "--").Args(command...))
 }
 
 // missingKey is what the kubelet says of a key that is not there (Kubernetes, pkg/kubelet/kubelet_pods.go).
@@ -306,14 +302,13 @@ func (p *path) unconfigured(pod corev1.Pod, why string) error {
 	says := func(part string) bool { return strings.Contains(strings.ToLower(why), part) }
 	switch m := missingKey.FindStringSubmatch(why); {
 	case asRoot.MatchString(why):
-		do = p.change(pod, "in the securityContext, either set runAsUser to a non-root UID, or set runAsNonRoot to false")
+		do = p.change(pod, remedy.Do("in the securityContext, either set runAsUser to a non-root UID, or set runAsNonRoot to false"))
 		why = strings.Replace(why, "container has runAsNonRoot and image will run as root", "runAsNonRoot is true, but the image runs as root", 1)
 	case m != nil:
-		do = remedy.Textf("add the key or correct its name; list the keys: clusterctl kubectl %s -- describe %s %s -n %s",
-			p.Spec, strings.ToLower(m[1]), m[2], pod.Namespace)
+		do = remedy.Do("add the key or correct its name").Then("list the keys").Run("clusterctl", "kubectl", p.Spec, "--", "describe", strings.ToLower(m[1]), m[2], "-n", pod.Namespace)
 	case says("configmap"), says("secret"):
-		do = remedy.Textf("create the missing object or correct its name; list the candidates: clusterctl kubectl %s -- get configmaps,secrets -n %s",
-			p.Spec, pod.Namespace)
+		do = remedy.Do("create the missing object or correct its name").
+			Then("list the candidates").Run("clusterctl", "kubectl", p.Spec, "--", "get", "configmaps,secrets", "-n", pod.Namespace)
 	}
 	return faultf(itself, do, "pod %s has a configuration error: %s", pod.Name, why)
 }
@@ -342,7 +337,7 @@ func (p *path) notCreated(ctx context.Context, pod corev1.Pod) error {
 	}
 	node := pod.Spec.NodeName
 	return faultf(engine,
-		remedy.Textf("read the containerd log: clusterctl ssh %s %s --root -- journalctl --unit containerd --lines 50", p.Spec, node),
+		remedy.Do("read the containerd log").Run("clusterctl", "ssh", p.Spec, node, "--root", "--", "journalctl", "--unit", "containerd", "--lines", "50"),
 		"pod %s has not started: %s", pod.Name, e.Message)
 }
 

@@ -36,7 +36,7 @@ func (p *path) class(ctx context.Context) (string, error) {
 			why = "there is no IngressClass " + name
 		}
 		return "", faultf(ingress,
-			remedy.Textf("list the ingress classes: clusterctl kubectl %s -- get ingressclasses", p.Spec),
+			remedy.Do("list the ingress classes").Run("clusterctl", "kubectl", p.Spec, "--", "get", "ingressclasses"),
 			"no controller serves Ingress %s: %s", p.Name, why)
 	}
 	c := list.Items[i]
@@ -45,7 +45,7 @@ func (p *path) class(ctx context.Context) (string, error) {
 	}
 	seen, err := p.hasServer(ctx, c)
 	if err == nil && !seen {
-		err = faultf(ingress, remedy.Textf("check that the ingress controller is running: clusterctl kubectl %s -- get pods --all-namespaces", p.Spec),
+		err = faultf(ingress, remedy.Do("check that the ingress controller is running").Run("clusterctl", "kubectl", p.Spec, "--", "get", "pods", "--all-namespaces"),
 			"the Ingress has no address, and no ready pod appears to run the controller %s (IngressClass %s)",
 			c.Spec.Controller, c.Name)
 	}
@@ -88,8 +88,7 @@ func (p *path) backends(context.Context) (string, error) {
 		if i < 0 || !offers(p.all.Services[i], b.Service.Port) {
 			port := cmp.Or(b.Service.Port.Name, fmt.Sprint(b.Service.Port.Number))
 			return "", faultf(itself,
-				remedy.Textf("list the Services and their ports: clusterctl kubectl %s -- get services -n %s",
-					p.Spec, p.Namespace),
+				remedy.Do("list the Services and their ports").Run("clusterctl", "kubectl", p.Spec, "--", "get", "services", "-n", p.Namespace),
 				"Ingress %s routes to port %s of Service %s, but the Service or the port does not exist", p.Name, port, b.Service.Name)
 		}
 		if !slices.Contains(names, b.Service.Name) {

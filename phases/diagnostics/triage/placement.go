@@ -6,6 +6,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // colocated warns about replicated workloads whose pods all run on one node of a cluster with several nodes.
@@ -23,6 +24,6 @@ func (o Objects) colocated() []finding.Finding {
 			names = append(names, fmt.Sprintf("%s/%s (%s)", w.Namespace, w.Name, sets.List(nodes)[0]))
 		}
 	}
-	return warning("replicas", names, "spread the pods over several nodes with topology spread constraints, and restart the workload",
+	return warning("replicas", names, remedy.Do("spread the pods over several nodes with topology spread constraints, and restart the workload"),
 		"workload", "with all replicas on one node")
 }

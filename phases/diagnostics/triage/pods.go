@@ -83,7 +83,7 @@ func (p *path) behind(s corev1.Service) {
 func (p *path) missing(ctx context.Context, names []string) error {
 	_, err := p.API.CoreV1().Namespaces().Get(ctx, p.Namespace, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return faultf(itself, remedy.Textf("list the namespaces: clusterctl kubectl %s -- get namespaces", p.Spec),
+		return faultf(itself, remedy.Do("list the namespaces").Run("clusterctl", "kubectl", p.Spec, "--", "get", "namespaces"),
 			"there is no namespace %s", p.Namespace)
 	}
 	if err != nil {
@@ -97,7 +97,7 @@ func (p *path) missing(ctx context.Context, names []string) error {
 		text += " (available: " + prose.Few(names) + ")"
 	}
 	return faultf(itself,
-		remedy.Textf("search all namespaces: clusterctl kubectl %s -- get %s -A", p.Spec, p.Kind), "%s", text)
+		remedy.Do("search all namespaces").Run("clusterctl", "kubectl", p.Spec, "--", "get", p.Kind, "-A"), "%s", text)
 }
 
 // likeness is how many characters two names begin and end with in common.
@@ -142,8 +142,7 @@ func (o Objects) hasPods(s corev1.Service) bool {
 
 func (p *path) selectsNone(s corev1.Service) error {
 	return faultf(theService,
-		remedy.Textf("compare the selector with the pod labels: clusterctl kubectl %s -- get pods -n %s --show-labels",
-			p.Spec, s.Namespace),
+		remedy.Do("compare the selector with the pod labels").Run("clusterctl", "kubectl", p.Spec, "--", "get", "pods", "-n", s.Namespace, "--show-labels"),
 		"Service %s has the selector %s, which matches no pod", s.Name, labels.FormatLabels(s.Spec.Selector))
 }
 
@@ -189,8 +188,8 @@ func (p *path) refused(ctx context.Context, w Workload) error {
 }
 
 // resume has a paused deployment begin its rollout.
-func resume(spec string, w Workload) remedy.Text {
-	return remedy.Textf("resume the rollout: clusterctl kubectl %s -- rollout resume %s -n %s", spec, w.ref(), w.Namespace)
+func resume(spec string, w Workload) remedy.Steps {
+	return remedy.Do("resume the rollout").Run("clusterctl", "kubectl", spec, "--", "rollout", "resume", w.ref(), "-n", w.Namespace)
 }
 
 // undead: a pod is being deleted, and the next one is made when it is gone: it may run still, and hold its volume
@@ -202,8 +201,7 @@ func (p *path) undead(w Workload, pod corev1.Pod) error {
 		return faultf(kubelet, p.describe("pod/"+pod.Name), "%s", text)
 	}
 	return faultf(kubelet,
-		remedy.Textf("recover the node or, if it is permanently shut down, mark it out of service: clusterctl "+
-			"kubectl %s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", p.Spec, pod.Spec.NodeName),
+		remedy.Do("recover the node or, if it is permanently shut down, mark it out of service").Run("clusterctl", "kubectl", p.Spec, "--", "taint", "node", pod.Spec.NodeName, "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"),
 		"node %s is not ready; %s", pod.Spec.NodeName, text)
 }
 
@@ -212,17 +210,15 @@ func (p *path) idle(w Workload) error {
 	switch w.Kind {
 	case "daemonset":
 		return faultf(itself,
-			remedy.Textf("compare its node selector with nodes' labels: clusterctl kubectl %s -- get nodes --show-labels",
-				p.Spec),
+			remedy.Do("compare its node selector with nodes' labels").Run("clusterctl", "kubectl", p.Spec, "--", "get", "nodes", "--show-labels"),
 			"%s matches no node", w.ref())
 	case "job":
 		return faultf(itself,
-			remedy.Textf(`resume the Job: clusterctl kubectl %s -- patch %s -n %s --patch '{"spec":{"suspend":false}}'`,
-				p.Spec, w.ref(), w.Namespace),
+			remedy.Do("resume the Job").Run("clusterctl", "kubectl", p.Spec, "--", "patch", w.ref(), "-n", w.Namespace, "--patch", "{\"spec\":{\"suspend\":false}}"),
 			"%s is suspended", w.ref())
 	}
 	return faultf(itself,
-		remedy.Textf("scale it up: clusterctl kubectl %s -- scale %s -n %s --replicas=1", p.Spec, w.ref(), w.Namespace),
+		remedy.Do("scale it up").Run("clusterctl", "kubectl", p.Spec, "--", "scale", w.ref(), "-n", w.Namespace, "--replicas=1"),
 		"%s is scaled to 0 pods", w.ref())
 }
 
@@ -232,22 +228,18 @@ func (p *path) refusal(w Workload, why string) error {
 	by, do := admission, p.describe(w.ref())
 	switch {
 	case says("exceeded quota: "), says("failed quota: "):
-		by, do = quota, remedy.Textf("check the quota usage: clusterctl kubectl %s -- describe quota -n %s", p.Spec,
-			w.Namespace)
+		by, do = quota, remedy.Do("check the quota usage").Run("clusterctl", "kubectl", p.Spec, "--", "describe", "quota", "-n", w.Namespace)
 	case says("violates PodSecurity "):
 		by = security
-		do = remedy.Textf("fix the listed violations, or allow privileged pods in the namespace: clusterctl kubectl "+
-			"%s -- label --overwrite namespace %s pod-security.kubernetes.io/enforce=privileged", p.Spec, w.Namespace)
+		do = remedy.Do("fix the listed violations, or allow privileged pods in the namespace").Run("clusterctl", "kubectl", p.Spec, "--", "label", "--overwrite", "namespace", w.Namespace, "pod-security.kubernetes.io/enforce=privileged")
 	case says("error looking up service account "):
 		by = itself
-		do = remedy.Textf("create the service account: clusterctl kubectl %s -- create serviceaccount %s -n %s",
-			p.Spec, w.Template.Spec.ServiceAccountName, w.Namespace)
+		do = remedy.Do("create the service account").Run("clusterctl", "kubectl", p.Spec, "--", "create", "serviceaccount", w.Template.Spec.ServiceAccountName, "-n", w.Namespace)
 	case says("failed calling webhook "):
-		by, do = webhook, remedy.Textf("find the unavailable webhooks: clusterctl doctor %s", p.Spec)
+		by, do = webhook, remedy.Do("find the unavailable webhooks").Run("clusterctl", "doctor", p.Spec)
 	case says("denied the request"):
 		by = webhook
-		do = remedy.Textf("identify the webhook: clusterctl kubectl %s -- get validatingwebhookconfigurations,mutatingwebhookconfigurations",
-			p.Spec)
+		do = remedy.Do("identify the webhook").Run("clusterctl", "kubectl", p.Spec, "--", "get", "validatingwebhookconfigurations,mutatingwebhookconfigurations")
 	}
 	return faultf(by, do, "the API server rejects pods of %s: %s", w.ref(), why)
 }

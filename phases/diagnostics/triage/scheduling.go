@@ -48,7 +48,7 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 	i := slices.IndexFunc(p.all.Claims, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
 	if i < 0 {
 		return faultf(itself,
-			remedy.Textf("list the PVCs: clusterctl kubectl %s -- get pvc -n %s", p.Spec, p.Namespace),
+			remedy.Do("list the PVCs").Run("clusterctl", "kubectl", p.Spec, "--", "get", "pvc", "-n", p.Namespace),
 			"pod %s is waiting for PVC %q, which does not exist", pod.Name, name)
 	}
 	c := p.all.Claims[i]
@@ -56,9 +56,9 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 		return nil
 	}
 	if why := p.all.classless(c); why != "" {
-		do := remedy.Textf("list the storage classes: clusterctl kubectl %s -- get storageclasses", p.Spec)
+		do := remedy.Do("list the storage classes").Run("clusterctl", "kubectl", p.Spec, "--", "get", "storageclasses")
 		if c.Spec.StorageClassName == nil && len(p.all.Classes) == 0 {
-			do = remedy.Textf("to install a storage provisioner, set spec.addons.storage and run: clusterctl up %s", p.Spec)
+			do = remedy.Do("to install a storage provisioner, set spec.addons.storage and run").Run("clusterctl", "up", p.Spec)
 		}
 		return faultf(storage, do, "PVC %q is pending: %s", name, why)
 	}
@@ -133,7 +133,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 	switch {
 	case c.Type == "" && by != corev1.DefaultSchedulerName:
 		return faultf(itself,
-			remedy.Textf("install that scheduler, or correct the pod's schedulerName: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod)),
+			remedy.Do("install that scheduler, or correct the pod's schedulerName").Run("clusterctl", "kubectl", p.Spec, "--").Args(p.edit(pod)...),
 			"pod %s is waiting for the custom scheduler %s, which has not processed it", pod.Name, by)
 	case c.Type == "":
 		return faultf(scheduler, p.status(), "pod %s is unscheduled, and %s has not processed it", pod.Name, by)
@@ -216,24 +216,20 @@ func (p *path) inWords(ctx context.Context, pod corev1.Pod, o obstacle) (string,
 }
 
 // makeRoom says what to do about an obstacle.
-func (p *path) makeRoom(pod corev1.Pod, o obstacle) remedy.Text {
+func (p *path) makeRoom(pod corev1.Pod, o obstacle) remedy.Steps {
 	switch {
 	case strings.HasPrefix(o.reason, insufficient):
-		return remedy.Textf("lower the requests or add a worker; check current allocations: clusterctl kubectl %s -- describe nodes",
-			p.Spec)
+		return remedy.Do("lower the requests or add a worker").Then("check current allocations").Run("clusterctl", "kubectl", p.Spec, "--", "describe", "nodes")
 	case o.reason == unschedulable:
-		return remedy.Textf("when maintenance is complete, uncordon each cordoned node: clusterctl kubectl %s -- uncordon %s",
-			p.Spec, p.cordoned())
+		return remedy.Do("when maintenance is complete, uncordon each cordoned node").Run("clusterctl", "kubectl", p.Spec, "--", "uncordon").Args(p.cordoned()...)
 	case o.reason == untolerated && slices.ContainsFunc(p.taints(pod), ofCondition):
 		return p.doctor()
 	case o.reason == untolerated:
-		return remedy.Textf("add a toleration to the pod, or add an untainted worker; list the taints: clusterctl kubectl %s -- describe nodes",
-			p.Spec)
+		return remedy.Do("add a toleration to the pod, or add an untainted worker").Then("list the taints").Run("clusterctl", "kubectl", p.Spec, "--", "describe", "nodes")
 	case o.reason == otherLabels:
-		return remedy.Textf("list the node labels: clusterctl kubectl %s -- get nodes --show-labels", p.Spec)
+		return remedy.Do("list the node labels").Run("clusterctl", "kubectl", p.Spec, "--", "get", "nodes", "--show-labels")
 	case o.reason == otherVolume:
-		return remedy.Textf("check the volume's node affinity: clusterctl kubectl %s -- describe persistentvolumes",
-			p.Spec)
+		return remedy.Do("check the volume's node affinity").Run("clusterctl", "kubectl", p.Spec, "--", "describe", "persistentvolumes")
 	}
 	return p.describe("pod/" + pod.Name)
 }

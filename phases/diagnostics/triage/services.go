@@ -67,8 +67,8 @@ func (p *path) entered(ctx context.Context, s corev1.Service) error {
 		return faultf(theService, p.describe("service/"+s.Name), "%s: %s", text, e.Message)
 	}
 	return faultf(theService,
-		remedy.Textf("set spec.addons.loadBalancer or install your own load balancer controller; alternatively, change the Service type to NodePort: clusterctl kubectl %s -- edit service %s -n %s",
-			p.Spec, s.Name, s.Namespace), "%s", text)
+		remedy.Do("set spec.addons.loadBalancer or install your own load balancer controller").
+			Then("alternatively, change the Service type to NodePort").Run("clusterctl", "kubectl", p.Spec, "--", "edit", "service", s.Name, "-n", s.Namespace), "%s", text)
 }
 
 // unserved: no Service is for the pods. One of the same name was meant to be.
@@ -97,8 +97,7 @@ func (p *path) wrongPort(s corev1.Service, port string, pod corev1.Pod) error {
 		have = append(have, strings.TrimSpace(fmt.Sprintf("%d %s", own.ContainerPort, own.Name)))
 	}
 	return faultf(theService,
-		remedy.Textf("correct the target port of the Service: clusterctl kubectl %s -- edit service %s -n %s", p.Spec, s.Name,
-			s.Namespace),
+		remedy.Do("correct the target port of the Service").Run("clusterctl", "kubectl", p.Spec, "--", "edit", "service", s.Name, "-n", s.Namespace),
 		"Service %s targets port %s, which pod %s does not declare (declared ports: %s)",
 		s.Name, port, pod.Name, cmp.Or(strings.Join(have, ", "), "none"))
 }
@@ -142,8 +141,7 @@ func (p *path) listed(ctx context.Context, s corev1.Service) error {
 	}
 	if len(s.Spec.Selector) == 0 && len(ready) == 0 {
 		return faultf(theService,
-			remedy.Textf("add a selector or endpoints: clusterctl kubectl %s -- edit service %s -n %s", p.Spec,
-				s.Name, s.Namespace),
+			remedy.Do("add a selector or endpoints").Run("clusterctl", "kubectl", p.Spec, "--", "edit", "service", s.Name, "-n", s.Namespace),
 			"Service %s has neither a selector nor endpoints", s.Name)
 	}
 	for _, pod := range p.pods {
@@ -265,7 +263,7 @@ func (p *path) closed(ctx context.Context, pod corev1.Pod, why error) error {
 		return err
 	}
 	if len(guards) == 0 {
-		return faultf(podNetwork, remedy.Textf("check connectivity between hosts: clusterctl status %s", p.Spec),
+		return faultf(podNetwork, remedy.Do("check connectivity between hosts").Run("clusterctl", "status", p.Spec),
 			"%v", why)
 	}
 	names := prose.Few(namesOf(guards))
@@ -274,8 +272,7 @@ func (p *path) closed(ctx context.Context, pod corev1.Pod, why error) error {
 		return nil
 	}
 	return faultf(policies,
-		remedy.Textf("add an ingress rule: clusterctl kubectl %s -- edit networkpolicy %s -n %s", p.Spec,
-			guards[0].Name, pod.Namespace),
+		remedy.Do("add an ingress rule").Run("clusterctl", "kubectl", p.Spec, "--", "edit", "networkpolicy", guards[0].Name, "-n", pod.Namespace),
 		"all ingress to pod %s is denied by NetworkPolicy %s; the pod is reachable only from its own node", pod.Name, names)
 }
 
@@ -291,13 +288,11 @@ func (p *path) deaf(pod corev1.Pod, port int32, why error) error {
 			return p.wrongPort(s, fmt.Sprint(port), pod)
 		default: // nobody but the program knows where it listens
 			return faultf(theService,
-				remedy.Textf("if the pod listens on another port, correct the Service's target port: clusterctl kubectl %s -- edit service %s -n %s",
-					p.Spec, s.Name, s.Namespace),
+				remedy.Do("if the pod listens on another port, correct the Service's target port").Run("clusterctl", "kubectl", p.Spec, "--", "edit", "service", s.Name, "-n", s.Namespace),
 				"cannot connect to pod %s on port %d, the target port of Service %s: %v", pod.Name, port, s.Name, why)
 		}
 	}
-	do := remedy.Textf("check the log to see whether the container listens on that port: clusterctl kubectl %s -- logs -n %s %s -c %s",
-		p.Spec, pod.Namespace, pod.Name, pod.Spec.Containers[0].Name)
+	do := remedy.Do("check the log to see whether the container listens on that port").Run("clusterctl", "kubectl", p.Spec, "--", "logs", "-n", pod.Namespace, pod.Name, "-c", pod.Spec.Containers[0].Name)
 	return faultf(itself, do, "cannot connect to port %d of pod %s: %v", port, pod.Name, why)
 }
 
@@ -346,11 +341,9 @@ func (p *path) serviceAnswers(ctx context.Context, hosts []string, s corev1.Serv
 	if err != nil || letsIn(guards) { // pods may ask, and a host is none
 		return err
 	}
-	do := remedy.Textf("diagnose cluster DNS: clusterctl doctor %s --for deployment/%s/%s",
-		p.Spec, coredns.Namespace, coredns.Name)
+	do := remedy.Do("diagnose cluster DNS").Run("clusterctl", "doctor", p.Spec, "--for", "deployment/"+coredns.Namespace+"/"+coredns.Name)
 	if s.Namespace == coredns.Namespace { // that is what somebody does
-		do = remedy.Textf("read the CoreDNS log: clusterctl kubectl %s -- logs -n %s -l %s", p.Spec, coredns.Namespace,
-			coredns.Selector)
+		do = remedy.Do("read the CoreDNS log").Run("clusterctl", "kubectl", p.Spec, "--", "logs", "-n", coredns.Namespace, "-l", coredns.Selector)
 	}
 	return faultf(dns, do, "the DNS name of Service %s does not resolve: %v", s.Name, why)
 }
@@ -370,7 +363,7 @@ func (p *path) proxied(ctx context.Context, from string, s corev1.Service) error
 			return err
 		}
 		if why != nil {
-			return faultf(proxy, remedy.Textf("check whether other Services are reachable from that host: clusterctl status %s", p.Spec),
+			return faultf(proxy, remedy.Do("check whether other Services are reachable from that host").Run("clusterctl", "status", p.Spec),
 				"the Service's pods are reachable, but port %d of Service %s at %s is unreachable from host %s: %v",
 				port.Port, s.Name, addr, from, why)
 		}

@@ -83,7 +83,7 @@ func stuckPods(ctx context.Context, api kubernetes.Interface, nodes []corev1.Nod
 }
 
 // warning is one finding about objects that have the same fault; none where there are no names.
-func warning(check string, names []string, do remedy.Text, noun, what string) []finding.Finding {
+func warning(check string, names []string, do remedy.Steps, noun, what string) []finding.Finding {
 	if len(names) == 0 {
 		return nil
 	}
@@ -98,20 +98,20 @@ func judgeStuck(spec string, stuck []drain.Pod) []finding.Finding {
 	for _, p := range stuck {
 		names = append(names, fmt.Sprintf("%s/%s (%s)", p.Namespace, p.Name, p.Why))
 	}
-	const manage remedy.Text = "manage each standalone pod with a controller such as a Deployment, or delete the pod before a drain"
-	do := remedy.Textf("change the PodDisruptionBudgets to allow evictions; list the budgets: clusterctl kubectl %s -- get pdb -A", spec)
+	var manage = remedy.Do("manage each standalone pod with a controller such as a Deployment, or delete the pod before a drain")
+	do := remedy.Do("change the PodDisruptionBudgets to allow evictions").Then("list the budgets").Run("clusterctl", "kubectl", spec, "--", "get", "pdb", "-A")
 	switch {
 	case !slices.ContainsFunc(stuck, func(p drain.Pod) bool { return !p.Unmanaged() }):
 		do = manage
 	case slices.ContainsFunc(stuck, drain.Pod.Unmanaged):
-		do = remedy.Textf("%s; %s", manage, do)
+		do = remedy.Join(manage, do)
 	}
 	return warning("drains", names, do, "pod", "would block a node drain")
 }
 
 // seeWhy has one command tell why an object does not work.
-func seeWhy(spec, kind, namespace, name string) remedy.Text {
-	return remedy.Textf("find the cause: clusterctl doctor %s --for %s/%s/%s", spec, kind, namespace, name)
+func seeWhy(spec, kind, namespace, name string) remedy.Steps {
+	return remedy.Do("find the cause").Run("clusterctl", "doctor", spec, "--for", kind+"/"+namespace+"/"+name)
 }
 
 // lasting is how long the API refuses pods until that is no passing state: webhooks and accounts are made in any order.
@@ -214,8 +214,7 @@ func (o Objects) withoutSecond(spec string) []finding.Finding {
 	}
 	w := single[0]
 	return warning("replicas", refs(single),
-		remedy.Textf("add a second replica if the workload supports it: clusterctl kubectl %s -- scale %s -n %s --replicas=2",
-			spec, w.ref(), w.Namespace),
+		remedy.Do("add a second replica if the workload supports it").Run("clusterctl", "kubectl", spec, "--", "scale", w.ref(), "-n", w.Namespace, "--replicas=2"),
 		"workload", "with a single replica (unavailable if its node fails)")
 }
 
@@ -226,8 +225,7 @@ func (o Objects) withoutMemory(spec string) []finding.Finding {
 	}
 	w := greedy[0]
 	return warning("requests", refs(greedy),
-		remedy.Textf("set a memory request: clusterctl kubectl %s -- set resources %s -n %s --requests=memory=128Mi",
-			spec, w.ref(), w.Namespace),
+		remedy.Do("set a memory request").Run("clusterctl", "kubectl", spec, "--", "set", "resources", w.ref(), "-n", w.Namespace, "--requests=memory=128Mi"),
 		"workload", "without a memory request (nodes can become overcommitted)")
 }
 
@@ -254,7 +252,7 @@ func (o Objects) withoutPods(spec string) []finding.Finding {
 		}
 	}
 	return warning("selectors", names,
-		remedy.Textf("compare each Service's selector with the pods' labels: clusterctl kubectl %s -- get pods -A --show-labels", spec),
+		remedy.Do("compare each Service's selector with the pods' labels").Run("clusterctl", "kubectl", spec, "--", "get", "pods", "-A", "--show-labels"),
 		"Service", "whose selector matches no pod")
 }
 
@@ -267,7 +265,7 @@ func (o Objects) withoutClass(spec string) []finding.Finding {
 		}
 	}
 	return warning("storage", names,
-		remedy.Textf("set spec.addons.storage to enable a provisioner, and run: clusterctl up %s", spec),
+		remedy.Do("set spec.addons.storage to enable a provisioner, and run").Run("clusterctl", "up", spec),
 		"PVC", "without a provisioner")
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // TestWhatIsWrongWithManyWorkloadsIsAFewLines, and none is about those that are not people's.
@@ -38,22 +39,22 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 	want := []finding.Finding{
 		{Check: "storage",
 			Message: "100 PVCs without a provisioner: shop/w00 (the cluster has no StorageClass), ",
-			Remedy:  "set spec.addons.storage to enable a provisioner, and run: clusterctl up dev.yaml"},
+			Remedy:  remedy.Do("set spec.addons.storage to enable a provisioner, and run").Run("clusterctl", "up", "dev.yaml")},
 		{Check: "selectors",
 			Message: "100 Services whose selector matches no pod: shop/w00, shop/w01, shop/w02, and 97 more",
-			Remedy:  "compare each Service's selector with the pods' labels: clusterctl kubectl dev.yaml -- get pods -A --show-labels"},
+			Remedy:  remedy.Do("compare each Service's selector with the pods' labels").Run("clusterctl", "kubectl", "dev.yaml", "--", "get", "pods", "-A", "--show-labels")},
 		{Check: "drains",
 			Message: "100 pods would block a node drain: shop/w00 (PodDisruptionBudget shop/w00 requires all of its pods to stay available), ",
-			Remedy:  "change the PodDisruptionBudgets to allow evictions; list the budgets: clusterctl kubectl dev.yaml -- get pdb -A"},
+			Remedy:  remedy.Do("change the PodDisruptionBudgets to allow evictions").Then("list the budgets").Run("clusterctl", "kubectl", "dev.yaml", "--", "get", "pdb", "-A")},
 		{Check: "replicas", Message: "100 workloads with a single replica (unavailable if its node fails): shop/w00, ",
-			Remedy: "add a second replica if the workload supports it: clusterctl kubectl dev.yaml -- scale deployment/w00 -n shop --replicas=2"},
+			Remedy: remedy.Do("add a second replica if the workload supports it").Run("clusterctl", "kubectl", "dev.yaml", "--", "scale", "deployment/w00", "-n", "shop", "--replicas=2")},
 		{Check: "requests",
 			Message: "100 workloads without a memory request (nodes can become overcommitted): shop/w00, ",
-			Remedy:  "set a memory request: clusterctl kubectl dev.yaml -- set resources deployment/w00 -n shop --requests=memory=128Mi"},
+			Remedy:  remedy.Do("set a memory request").Run("clusterctl", "kubectl", "dev.yaml", "--", "set", "resources", "deployment/w00", "-n", "shop", "--requests=memory=128Mi")},
 	}
 	if !slices.EqualFunc(got, want, func(a, b finding.Finding) bool {
 		return a.Check == b.Check && a.Severity == finding.SeverityWarning && strings.HasPrefix(a.Message,
-			b.Message) && a.Remedy == b.Remedy
+			b.Message) && a.Remedy.Equal(b.Remedy)
 	}) {
 		t.Errorf("got %+v", got)
 	}
@@ -62,11 +63,11 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 func TestTheDrainRemedyMatchesTheCause(t *testing.T) {
 	const manage = "manage each standalone pod with a controller such as a Deployment, or delete the pod before a drain"
 	stuck := []drain.Pod{{Namespace: "shop", Name: "debug", Why: "the pod has no controller to recreate it", Obstacle: drain.Unowned}}
-	if got := judgeStuck("dev.yaml", stuck); len(got) != 1 || got[0].Remedy != manage {
+	if got := judgeStuck("dev.yaml", stuck); len(got) != 1 || got[0].Remedy.String() != manage {
 		t.Errorf("standalone pod: %+v", got)
 	}
 	stuck = append(stuck, drain.Pod{Namespace: "shop", Name: "db-0", Why: "budget"})
-	if got := judgeStuck("dev.yaml", stuck); len(got) != 1 || !strings.HasPrefix(string(got[0].Remedy), manage+"; change the PodDisruptionBudgets") {
+	if got := judgeStuck("dev.yaml", stuck); len(got) != 1 || !strings.HasPrefix(got[0].Remedy.String(), manage+"; change the PodDisruptionBudgets") {
 		t.Errorf("both causes: %+v", got)
 	}
 }
@@ -88,7 +89,7 @@ func TestPodsThatCannotRunAreNamed(t *testing.T) {
 			LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1}}}}}),
 	), "dev.yaml", drain.Options{}, 4)
 	if err != nil || len(got) == 0 || got[0].Message != "3 pods that cannot run: shop/large (unschedulable), shop/typo (ImagePullBackOff), shop/wrong (restart loop, last exit code 1)" ||
-		got[0].Remedy != "find the cause: clusterctl doctor dev.yaml --for pod/shop/large" {
+		got[0].Remedy.String() != "find the cause: clusterctl doctor dev.yaml --for pod/shop/large" {
 		t.Errorf("error %v, findings %+v", err, got)
 	}
 }
@@ -112,7 +113,7 @@ func TestPodsThatDoNotGetReadyAreNamed(t *testing.T) {
 	), "dev.yaml", drain.Options{}, 4)
 	since := ago(time.Hour).UTC().Format(" (since 2006-01-02 15:04 UTC)")
 	if want := "2 pods persistently not ready: shop/mounts" + since + ", shop/probe" + since; err != nil || len(got) != 1 || got[0].Message != want ||
-		got[0].Remedy != "find the cause: clusterctl doctor dev.yaml --for pod/shop/mounts" {
+		got[0].Remedy.String() != "find the cause: clusterctl doctor dev.yaml --for pod/shop/mounts" {
 		t.Errorf("error %v, findings %+v, want %s", err, got, want)
 	}
 }
@@ -142,7 +143,7 @@ func TestWorkloadsWithoutPodsAreNamedWhereTheAPIRefusesThem(t *testing.T) {
 		if err != nil || len(got) != min(1, len(c.want)) || len(got) > 0 && got[0].Message != c.want {
 			t.Errorf("%s: error %v, findings %+v, want %q", name, err, got, c.want)
 		}
-		if strings.Contains(c.want, "refuses") && got[0].Remedy != "find the cause: clusterctl doctor dev.yaml --for deployment/shop/web" {
+		if strings.Contains(c.want, "refuses") && got[0].Remedy.String() != "find the cause: clusterctl doctor dev.yaml --for deployment/shop/web" {
 			t.Errorf("%s: remedy %q", name, got[0].Remedy)
 		}
 	}
@@ -155,7 +156,7 @@ func TestADeploymentThatIsPausedBeforeItsFirstPodIsNamed(t *testing.T) {
 	objects := append(s.more, s.web)
 	got, err := Survey(t.Context(), fake.NewClientset(objects...), "dev.yaml", drain.Options{}, 4)
 	if err != nil || len(got) != 1 || got[0].Message != "1 paused deployment without pods: shop/web" ||
-		got[0].Remedy != "resume the rollout: clusterctl kubectl dev.yaml -- rollout resume deployment/web -n shop" {
+		got[0].Remedy.String() != "resume the rollout: clusterctl kubectl dev.yaml -- rollout resume deployment/web -n shop" {
 		t.Errorf("error %v, findings %+v", err, got)
 	}
 	got, err = Survey(t.Context(), fake.NewClientset(append(objects, s.pod)...), "dev.yaml", drain.Options{}, 4)

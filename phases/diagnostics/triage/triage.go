@@ -112,14 +112,14 @@ const (
 type Fault struct {
 	Component string // that does not do its part
 	Text      string // as Seen of a step
-	Remedy    remedy.Text
+	Remedy    remedy.Steps
 }
 
 func (f *Fault) Error() string { return f.Text }
 
 // faultf returns a fault whose text is filled in, as fmt.Sprintf does.
-func faultf(component string, do remedy.Text, format string, args ...any) error {
-	return &Fault{component, remedy.Quote(fmt.Sprintf(format, args...)), do}
+func faultf(component string, do remedy.Steps, format string, args ...any) error {
+	return &Fault{component, fmt.Sprintf(format, args...), do}
 }
 
 // Report is how far a walk came.
@@ -226,17 +226,17 @@ func (w Walk) To(ctx context.Context, t Target) (Report, error) {
 }
 
 // status is where to look for a part of the control plane, doctor for a host.
-func (p *path) status() remedy.Text {
-	return remedy.Textf("check that the control plane components are running: clusterctl status %s", p.Spec)
+func (p *path) status() remedy.Steps {
+	return remedy.Do("check that the control plane components are running").Run("clusterctl", "status", p.Spec)
 }
 
-func (p *path) doctor() remedy.Text {
-	return remedy.Textf("diagnose the cluster: clusterctl doctor %s", p.Spec)
+func (p *path) doctor() remedy.Steps {
+	return remedy.Do("diagnose the cluster").Run("clusterctl", "doctor", p.Spec)
 }
 
 // describe is for an object in the namespace, as an argument of kubectl.
-func (p *path) describe(ref string) remedy.Text {
-	return remedy.Textf("check the events: clusterctl kubectl %s -- describe %s -n %s", p.Spec, ref, p.Namespace)
+func (p *path) describe(ref string) remedy.Steps {
+	return remedy.Do("check the events").Run("clusterctl", "kubectl", p.Spec, "--", "describe", ref, "-n", p.Namespace)
 }
 
 // count is how many there are of something, in words.

@@ -185,7 +185,7 @@ func (f fault) check(t *testing.T) {
 	if !strings.Contains(got.Steps[i].Seen, f.seen) {
 		t.Errorf("seen %q\nwant %q", got.Steps[i].Seen, f.seen)
 	}
-	if string(got.Fault.Remedy) != f.remedy {
+	if got.Fault.Remedy.String() != f.remedy {
 		t.Errorf("remedy %q\nwant   %q", got.Fault.Remedy, f.remedy)
 	}
 	for _, s := range got.Steps[i+1:] {

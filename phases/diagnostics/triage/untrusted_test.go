@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-
-	"clusterctl/provision/remedy"
 )
 
 func TestTenantTextAddsNoWordToACommand(t *testing.T) {
@@ -14,8 +12,8 @@ func TestTenantTextAddsNoWordToACommand(t *testing.T) {
 		s := open()
 		s.pod.Spec.Containers[0].Image, s.pod.Status.ContainerStatuses[0].Image = image, image
 		s.waits(reason, strings.ReplaceAll(message, "IMAGE", image))
-		for _, clause := range s.walk(t, "deployment/shop/web").Fault.Remedy.Clauses() {
-			out = append(out, len(remedy.Split(clause.Command)))
+		for _, step := range s.walk(t, "deployment/shop/web").Fault.Remedy {
+			out = append(out, len(step.Command))
 		}
 		return out
 	}

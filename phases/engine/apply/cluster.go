@@ -146,7 +146,7 @@ func released(ctx context.Context, api *kube.Client, o resource.NoObject, phase 
 	}
 	used, err := api.Volumes(ctx, o.Class, corev1.VolumeBound)
 	if err == nil && len(used) > 0 {
-		err = remedy.With(fmt.Errorf("the storage provisioner is still needed by these PVCs: %s", strings.Join(used, ", ")), "delete the PVCs first, or restore spec.addons.storage to its previous value")
+		err = remedy.With(fmt.Errorf("the storage provisioner is still needed by these PVCs: %s", strings.Join(used, ", ")), remedy.Do("delete the PVCs first, or restore spec.addons.storage to its previous value"))
 	}
 	return err
 }

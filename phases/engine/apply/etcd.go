@@ -114,7 +114,7 @@ func untilReady(ctx context.Context, do func(context.Context) error) error {
 		select {
 		case <-ctx.Done():
 			if errors.Is(err, etcdapi.ErrDisconnected) {
-				return remedy.With(err, "retry when all etcd members are healthy")
+				return remedy.With(err, remedy.Do("retry when all etcd members are healthy"))
 			}
 			return err
 		case <-ticker.C:
@@ -128,7 +128,7 @@ func removeMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want r
 		return nil
 	}
 	if m.Voter && want.Learner {
-		return remedy.With(errors.New("the plan is out of date, because the member has been promoted from learner to voting member"), "run \"up\" again to continue")
+		return remedy.With(errors.New("the plan is out of date, because the member has been promoted from learner to voting member"), remedy.Do("run \"up\" again to continue"))
 	}
 	if err := list.MayRemove(m.ID); err != nil {
 		return err

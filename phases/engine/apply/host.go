@@ -233,7 +233,7 @@ func trim(err error) error {
 	lines := strings.SplitAfter(exit.Stdout, "\n")
 	short.Stdout = strings.Join(slices.DeleteFunc(lines, func(l string) bool { return strings.HasPrefix(l, "ok\t") }), "")
 	if exit.Code == codeChanged {
-		return remedy.With(changedError{&short}, "run the same command again to restore the file")
+		return remedy.With(changedError{&short}, remedy.Do("run the same command again to restore the file"))
 	}
 	return &short
 }
@@ -245,7 +245,7 @@ func (e changedError) Error() string {
 	var paths []string
 	for line := range strings.Lines(e.exit.Stderr) {
 		if path, _, failed := strings.Cut(line, ": FAILED"); failed {
-			paths = append(paths, remedy.Quote(path))
+			paths = append(paths, path)
 		}
 	}
 	if len(paths) == 0 {

@@ -45,7 +45,7 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 		return nil, &remedy.Error{Err: fmt.Errorf("%s; the host was not changed", what), Remedy: do}
 	}
 	if name := seen.Successor(v.Cluster.UID, v.Host); !v.Any && name != "" {
-		return nil, remedy.With(fmt.Errorf("%w, because its address now belongs to host %s", ErrOther, name), "check the addresses of both hosts in the spec")
+		return nil, remedy.With(fmt.Errorf("%w, because its address now belongs to host %s", ErrOther, name), remedy.Do("check the addresses of both hosts in the spec"))
 	}
 	identity, err := linux.Identity(v.Cluster, v.Host)
 	if err != nil {
@@ -118,11 +118,11 @@ func removed(out string) (foreign []string, err error) {
 	}
 	switch {
 	case len(mounted) > 0:
-		err = fmt.Errorf("cannot unmount volumes, so no files were deleted; %s; still mounted:\n  %s", remedy.Text("unmount them and run the same command again"), strings.Join(mounted, "\n  "))
+		err = remedy.With(fmt.Errorf("cannot unmount volumes, so no files were deleted; still mounted:\n  %s", strings.Join(mounted, "\n  ")), remedy.Do("unmount them and run the same command again"))
 	case len(left) > 0:
-		err = fmt.Errorf("some items could not be removed; %s; remaining items:\n  %s", remedy.Text("remove them manually and run the same command again"), strings.Join(left, "\n  "))
+		err = remedy.With(fmt.Errorf("some items could not be removed; remaining items:\n  %s", strings.Join(left, "\n  ")), remedy.Do("remove them manually and run the same command again"))
 	case !clean:
-		err = remedy.With(errors.New("cannot confirm that the cleanup finished, because its output was truncated"), "run the same command again")
+		err = remedy.With(errors.New("cannot confirm that the cleanup finished, because its output was truncated"), remedy.Do("run the same command again"))
 	}
 	return foreign, err
 }

@@ -102,8 +102,8 @@ func (g *Guard) checks(node string) []health.Condition {
 				last = err
 				return err
 			},
-			Explain: func(context.Context) string {
-				return string(remedy.Textf("fix the cause and run the same command again; to continue without this check, add --skip-check %s", c.Name))
+			Remedy: func(context.Context) remedy.Steps {
+				return remedy.Do("fix the cause and run the same command again").Then("to continue without this check, add --skip-check %s", c.Name)
 			},
 		})
 	}
@@ -125,7 +125,7 @@ func (g *Guard) hook(ctx context.Context, phase, node, field string, h *spec.Hoo
 	if limited.Err() != nil {
 		err = fmt.Errorf("it did not finish within %s: %w", h.Limit(), err)
 	}
-	return remedy.With(fmt.Errorf("%s: spec.upgradePolicy.hooks.%s failed: %w", node, field, err), "fix the hook, then run the same command again")
+	return remedy.With(fmt.Errorf("%s: spec.upgradePolicy.hooks.%s failed: %w", node, field, err), remedy.Do("fix the hook, then run the same command again"))
 }
 
 // run runs a command, and puts the end of its output into the error. It does not wrap the command's error, because the

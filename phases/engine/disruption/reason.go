@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 
 	"clusterctl/phases/clients/kube"
-	"clusterctl/provision/remedy"
 )
 
 // NotRecoveredError reports a workload that has fewer ready replicas than before a node was disrupted.
@@ -42,5 +41,5 @@ func lastWarning(ctx context.Context, api *kube.Client, p *corev1.Pod) string {
 		return ""
 	}
 	last := slices.MaxFunc(list.Items, func(a, b corev1.Event) int { return a.LastTimestamp.Compare(b.LastTimestamp.Time) })
-	return fmt.Sprintf("last warning of pod %s: %s", p.Name, remedy.Quote(last.Reason+": "+last.Message))
+	return fmt.Sprintf("last warning of pod %s: %s", p.Name, last.Reason+": "+last.Message)
 }

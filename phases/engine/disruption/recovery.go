@@ -153,7 +153,8 @@ func (g *Guard) awaitWorkloads(ctx context.Context, phase, name string, r *recor
 			err = fmt.Errorf("%w; %s", err, warning)
 		}
 	}
-	return remedy.With(err, "fix the workload or raise spec.upgradePolicy.workloadTimeout, then run the same command again; to continue without the workload, add --skip-check workloads")
+	return remedy.With(err, remedy.Do("fix the workload or raise spec.upgradePolicy.workloadTimeout, then run the same command again").
+		Then("to continue without the workload, add --skip-check workloads"))
 }
 
 // recovered returns a check that each workload of a record has its ready replicas back.

@@ -65,7 +65,7 @@ func (d *Distributor) put(ctx context.Context, j *job, files []host.File) error 
 	if j.to.outdated() {
 		d.helperNotice.Do(func() {
 			d.note(fmt.Sprintf("uploading files to each host without compression, because the bundle was built by an earlier clusterctl release; %s",
-				remedy.Text("for faster transfers, build the bundle again")))
+				remedy.Do("for faster transfers, build the bundle again")))
 		})
 	}
 	if err := h.Put(ctx, files...); err != nil {

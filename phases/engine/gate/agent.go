@@ -82,8 +82,8 @@ func agentGate(e *engine.Env, h inventory.Host) health.Condition {
 			}
 			return containersRun(ctx, e, h.Name, pod)
 		},
-		Explain: func(context.Context) string {
-			return string(remedy.Textf("if the CNI's settings are the cause, correct them and apply them first: clusterctl up %s --phase addons", e.Cluster.Spec.Path))
+		Remedy: func(context.Context) remedy.Steps {
+			return remedy.Do("if the CNI's settings are the cause, correct them and apply them first").Run("clusterctl", "up", e.Cluster.Spec.Path, "--phase", "addons")
 		},
 	}
 }
@@ -92,7 +92,7 @@ func agentGate(e *engine.Env, h inventory.Host) health.Condition {
 func AgentReplaced(e *engine.Env, h inventory.Host) []health.Condition {
 	const mostRestarts = 2
 	ready := agentGate(e, h)
-	ready.Explain, ready.GiveUp = nil, func(ctx context.Context) error {
+	ready.Remedy, ready.GiveUp = nil, func(ctx context.Context) error {
 		agent, _ := readAgent(ctx, e) // The check reports an error of the API.
 		pod := agent.byNode[h.Name]
 		if slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(c corev1.ContainerStatus) bool {
@@ -137,7 +137,7 @@ func agentFaults(ctx context.Context, e *engine.Env, faults map[string][]error) 
 	for node := range faults {
 		if err := agent.trouble(node); err != nil {
 			faults[node] = slices.Insert(faults[node], 0, error(remedy.With(err,
-				"find out why: clusterctl doctor %s --for %s/%s/%s", e.Cluster.Spec.Path, "daemonset", namespace, name)))
+				remedy.Do("find out why").Run("clusterctl", "doctor", e.Cluster.Spec.Path, "--for", "daemonset"+"/"+namespace+"/"+name))))
 		}
 	}
 	return nil

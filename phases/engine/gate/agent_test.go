@@ -86,7 +86,7 @@ func TestCNIGateWaitsForARunningAgent(t *testing.T) {
 		if err := g.Check(t.Context()); (err == nil) != (c.want == "") || err != nil && err.Error() != c.want {
 			t.Errorf("%s: got error %v, want %q", name, err, c.want)
 		}
-		if got := g.Explain(t.Context()); got != "if the CNI's settings are the cause, correct them and apply them first: clusterctl up spec.yaml --phase addons" {
+		if got := g.Remedy(t.Context()).String(); got != "if the CNI's settings are the cause, correct them and apply them first: clusterctl up spec.yaml --phase addons" {
 			t.Errorf("%s: got advice %q", name, got)
 		}
 	}

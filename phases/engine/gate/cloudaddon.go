@@ -28,7 +28,8 @@ func InitializedByAddon(e *engine.Env) []health.Condition {
 	for _, h := range e.Cluster.Nodes() {
 		out = append(out, health.Condition{
 			Name: "node initialized by the cloud controller", Host: h.Name, Timeout: nodeTimeout,
-			Explain: func(ctx context.Context) string { return explainCloudAddon(ctx, e, name) },
+			Explain: func(ctx context.Context) string { return explainCloudAddon(ctx, e, name).Cause },
+			Remedy:  func(ctx context.Context) remedy.Steps { return explainCloudAddon(ctx, e, name).Steps },
 			Check: func(ctx context.Context) error {
 				n, err := e.Node(ctx, h.Name)
 				if err == nil {
@@ -54,12 +55,13 @@ func cloudAddress(n *corev1.Node, address netip.Addr) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("the node's %s is not the host's address %s", kind, address),
-		"configure the cloud controller to report that address, or use the reported one as the host's privateAddress")
+		remedy.Do("configure the cloud controller to report that address, or use the reported one as the host's privateAddress"))
 }
 
 // explainCloudAddon says why the controller's pods do not run, or else where its log is.
-func explainCloudAddon(ctx context.Context, e *engine.Env, name string) string {
+func explainCloudAddon(ctx context.Context, e *engine.Env, name string) remedy.Problem {
 	var lines []string
+	var steps remedy.Steps
 	for _, a := range e.Addons() {
 		if !a.Own || a.Title != name {
 			continue
@@ -71,11 +73,11 @@ func explainCloudAddon(ctx context.Context, e *engine.Env, name string) string {
 			}
 			if read := readers()[m.Object.GroupVersionKind().GroupKind().String()]; read != nil {
 				namespace := m.Object.GetNamespace()
-				lines = append(lines, explain(ctx, e, read, namespace, m.Object.GetName(), nil),
-					string(remedy.Textf("read the cloud controller's log: clusterctl kubectl %s -- logs --namespace %s %s/%s",
-						e.Cluster.Spec.Path, namespace, strings.ToLower(m.Object.GetKind()), m.Object.GetName())))
+				lines = append(lines, explain(ctx, e, read, namespace, m.Object.GetName(), nil))
+				steps = remedy.Join(steps, admitPods(ctx, e, read, namespace, m.Object.GetName())).
+					Then("read the cloud controller's log").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "logs", "--namespace", namespace, strings.ToLower(m.Object.GetKind())+"/"+m.Object.GetName())
 			}
 		}
 	}
-	return strings.TrimSpace(strings.Join(lines, "\n"))
+	return remedy.Problem{Cause: strings.TrimSpace(strings.Join(lines, "\n")), Steps: steps}
 }

@@ -26,6 +26,12 @@ func InitialisedGates(e *engine.Env, h inventory.Host) []health.Condition {
 	}
 	return []health.Condition{{
 		Name: "node initialized by the cloud controller", Host: h.Name, Timeout: nodeTimeout, Explain: func(ctx context.Context) string { return explainCloudController(ctx, e) },
+		Remedy: func(context.Context) remedy.Steps {
+			if e.Cluster.Spec.Spec.Provider.OwnCloudController() {
+				return nil
+			}
+			return remedy.Do("check that its pods are running").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "get", "pods", "--all-namespaces")
+		},
 		Check: func(ctx context.Context) error {
 			n, err := e.Node(ctx, h.Name)
 			if err != nil {
@@ -46,8 +52,7 @@ func Initialised(n *corev1.Node) error {
 // explainCloudController gives the last lines of the controller that leads, or says whose it is.
 func explainCloudController(ctx context.Context, e *engine.Env) string {
 	if !e.Cluster.Spec.Spec.Provider.OwnCloudController() {
-		return fmt.Sprintf("this cluster uses a custom cloud controller; %s",
-			remedy.Textf("check that its pods are running: clusterctl kubectl %s -- get pods --all-namespaces", e.Cluster.Spec.Path))
+		return "this cluster uses a custom cloud controller"
 	}
 	name, err := cloudLeader(ctx, e)
 	if apierrors.IsNotFound(err) || errors.Is(err, errNoCloudLeader) {

@@ -67,7 +67,7 @@ func listDisks(ctx context.Context, via http.RoundTripper, g *spec.GCP) error {
 	}
 	disks := fmt.Sprintf(diskListURL, url.PathEscape(g.Project), url.PathEscape(g.Zones[0]))
 	if _, err := getFromGoogle(ctx, via, disks, http.Header{"Authorization": {"Bearer " + token.AccessToken}}); err != nil {
-		return remedy.With(fmt.Errorf("cannot list disks: %w", err), "check the roles of the control plane's service account, and the route to compute.googleapis.com")
+		return remedy.With(fmt.Errorf("cannot list disks: %w", err), remedy.Do("check the roles of the control plane's service account, and the route to compute.googleapis.com"))
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func writeGates(e *engine.Env) []health.Condition {
 	return []health.Condition{{Name: "etcd accepts writes", Timeout: alarmTimeout, Check: func(ctx context.Context) error {
 		st, err := e.EtcdMember(ctx, members[0].Name)
 		if err == nil && slices.ContainsFunc(st.Errors, etcdapi.LacksSpace) {
-			return remedy.With(errors.New("etcd has no space left (alarm NOSPACE)"), "reclaim space: clusterctl etcd defrag %s", e.Cluster.Spec.Path)
+			return remedy.With(errors.New("etcd has no space left (alarm NOSPACE)"), remedy.Do("reclaim space").Run("clusterctl", "etcd", "defrag", e.Cluster.Spec.Path))
 		}
 		return nil
 	}}}
@@ -345,7 +345,7 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 				return fmt.Errorf("member %s: %w", other, err)
 			case slices.Contains(corrupt, st.MemberID):
 				return remedy.With(fmt.Errorf("member %s has corrupt data (alarm CORRUPT)", other),
-					"replace the corrupt member first: clusterctl replace %s %s --force", e.Cluster.Spec.Path, other)
+					remedy.Do("replace the corrupt member first").Run("clusterctl", "replace", e.Cluster.Spec.Path, other, "--force"))
 			}
 			next, nextName = st.MemberID, other
 		}
@@ -373,7 +373,7 @@ func KMSPlugins(e *engine.Env) []health.Condition {
 					_, err = handle.Run(ctx, host.Cmd{Args: []string{"test", "-S", k.Socket}, Root: true})
 				}
 				if _, absent := errors.AsType[*host.ExitError](err); absent {
-					return remedy.With(fmt.Errorf("socket %s does not exist", k.Socket), "start the KMS plugin on the host, or correct spec.kubernetes.kms")
+					return remedy.With(fmt.Errorf("socket %s does not exist", k.Socket), remedy.Do("start the KMS plugin on the host, or correct spec.kubernetes.kms"))
 				}
 				return err
 			}})

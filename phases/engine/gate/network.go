@@ -103,7 +103,7 @@ func askNetworkAmong(ctx context.Context, e *engine.Env, hosts []inventory.Host,
 		for _, port := range entries[h.Name] {
 			to := netip.AddrPortFrom(h.Address, port)
 			if err := dataplane.Connect(ctx, handle, to); err != nil {
-				faults[i] = append(faults[i], remedy.Kubectl("restart traefik to reopen the port", e.Cluster.Spec.Path, "rollout", "restart", "-n", "kube-system", "daemonset/traefik").
+				faults[i] = append(faults[i], remedy.Kubectl(remedy.Do("restart traefik to reopen the port"), e.Cluster.Spec.Path, "rollout", "restart", "-n", "kube-system", "daemonset/traefik").
 					For(fmt.Errorf("cannot connect to traefik at %s: %w", to, err)))
 			}
 		}
@@ -211,7 +211,7 @@ func networkTarget(ctx context.Context, e *engine.Env, hosts, routed []inventory
 		return t, err
 	}
 	if !e.Cluster.Network().Brought() { // Only flannel gives each host a predictable address in the pod network.
-		nodes.Items, t.Advice = nil, "check that the CNI's pods are ready, and that its ports are open between the hosts; see docs/guides/cni.md"
+		nodes.Items, t.Advice = nil, remedy.Do("check that the CNI's pods are ready, and that its ports are open between the hosts").Then("see docs/guides/cni.md")
 	}
 	if guarded {
 		t.DNS, pods.Items = netip.Addr{}, nil
@@ -320,7 +320,7 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 		// sshd did not try to connect, so nothing is known about the port.
 		return &remedy.Error{Err: fmt.Errorf("%w on %s", host.ErrForwarding, from), Remedy: advised.Remedy}
 	}
-	return remedy.With(fmt.Errorf("%s is unreachable from %s: %w", addr, from, err), "open TCP port %s between the two hosts", addr[strings.LastIndex(addr, ":")+1:])
+	return remedy.With(fmt.Errorf("%s is unreachable from %s: %w", addr, from, err), remedy.Do("open TCP port %s between the two hosts", addr[strings.LastIndex(addr, ":")+1:]))
 }
 
 // peerName returns the host with this etcd peer address, or else the address.

@@ -208,7 +208,7 @@ func (f function) failing(ctx context.Context) results {
 		return len(failed) == 0 || !time.Now().Before(settled), nil
 	})
 	for name, err := range failed {
-		failed[name] = errors.New(withoutRemedy(err))
+		failed[name] = errors.New(remedy.Explain(err).Merge().Cause)
 	}
 	return failed
 }
@@ -241,15 +241,8 @@ func (r results) failure(excused []string) error {
 		case errors.As(err, new(inconclusiveError)):
 			errs = append(errs, fmt.Errorf("a test cannot run: %s", err))
 		default:
-			errs = append(errs, fmt.Errorf("%s: %s", name, withoutRemedy(err)))
+			errs = append(errs, fmt.Errorf("%s: %s", name, remedy.Explain(err).Merge().Cause))
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func withoutRemedy(err error) string {
-	if advised, ok := errors.AsType[*remedy.Error](err); ok {
-		return advised.Err.Error()
-	}
-	return err.Error()
 }

@@ -20,7 +20,6 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/remedy"
 )
 
 const (
@@ -92,13 +91,13 @@ func staticPodRuns(pod corev1.Pod) error {
 	for _, c := range pod.Status.ContainerStatuses {
 		switch ended := c.State.Terminated; {
 		case c.State.Waiting != nil:
-			return fmt.Errorf("container %s is waiting: %s", c.Name, remedy.Quote(c.State.Waiting.Reason))
+			return fmt.Errorf("container %s is waiting: %s", c.Name, c.State.Waiting.Reason)
 		case ended != nil && (ended.ExitCode != 0 || pod.Spec.RestartPolicy == corev1.RestartPolicyAlways):
 			return fmt.Errorf("container %s exited with code %d", c.Name, ended.ExitCode)
 		}
 	}
 	if pod.Status.Phase != corev1.PodRunning {
-		return errors.New(remedy.Quote(strings.TrimSpace(fmt.Sprintf("the pod is %s %s", cmp.Or(pod.Status.Phase, corev1.PodPending), pod.Status.Message))))
+		return errors.New(strings.TrimSpace(fmt.Sprintf("the pod is %s %s", cmp.Or(pod.Status.Phase, corev1.PodPending), pod.Status.Message)))
 	}
 	return nil
 }

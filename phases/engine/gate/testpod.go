@@ -25,7 +25,6 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/observe"
 	"clusterctl/provision/host"
-	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -167,9 +166,9 @@ func awaitPod(ctx context.Context, e *engine.Env, pod *corev1.Pod) error {
 		case status.Phase == corev1.PodRunning:
 			return true, nil
 		case status.Phase == corev1.PodFailed && status.Reason != "":
-			return false, fmt.Errorf("%w: %s", errRejected, remedy.Quote(status.Message))
+			return false, fmt.Errorf("%w: %s", errRejected, status.Message)
 		case status.Phase == corev1.PodFailed:
-			return false, fmt.Errorf("the pod failed: %s", remedy.Quote(failure(status)))
+			return false, fmt.Errorf("the pod failed: %s", failure(status))
 		}
 		events, err := e.Kube.CoreV1().Events(pod.Namespace).List(ctx, metav1.ListOptions{FieldSelector: "involvedObject.uid=" + string(pod.UID)})
 		if err != nil {
@@ -180,7 +179,7 @@ func awaitPod(ctx context.Context, e *engine.Env, pod *corev1.Pod) error {
 		}
 		for _, event := range events.Items {
 			if strings.HasPrefix(event.Reason, "Failed") {
-				return false, errors.New(remedy.Quote(withoutIDs(event.Message)))
+				return false, errors.New(withoutIDs(event.Message))
 			}
 		}
 		return false, nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -83,6 +84,7 @@ func workloadGate(e *engine.Env, title string, read reader, namespace, name stri
 			}
 			return explain(ctx, e, read, namespace, name, reason)
 		},
+		Remedy: func(ctx context.Context) remedy.Steps { return admitPods(ctx, e, read, namespace, name) },
 	}
 }
 
@@ -90,10 +92,7 @@ func workloadGate(e *engine.Env, title string, read reader, namespace, name stri
 // not repeat what reason says.
 func explain(ctx context.Context, e *engine.Env, read reader, namespace, name string, reason error) string {
 	var lines []string
-	if why := remedy.Quote(refusal(ctx, e.Kube, read, namespace, name).Message); strings.Contains(why, violates) {
-		lines = append(lines, remedy.With(errors.New(why), "fix the listed violations, or allow privileged pods in the namespace: clusterctl kubectl "+
-			"%s -- label --overwrite namespace %s pod-security.kubernetes.io/enforce=privileged", e.Cluster.Spec.Path, namespace).Error())
-	} else if why != "" {
+	if why := refusal(ctx, e.Kube, read, namespace, name).Message; why != "" {
 		lines = append(lines, why)
 	}
 	for _, p := range podsOf(ctx, e.Kube, read, namespace, name) {
@@ -110,10 +109,19 @@ func explain(ctx context.Context, e *engine.Env, read reader, namespace, name st
 		case shown || strings.HasSuffix(why, "ContainerCreating"):
 			lines = append(lines, "last warning for "+pod+": "+warning)
 		default:
-			lines = append(lines, pod+": "+why+"; last warning: "+remedy.Cite(warning))
+			lines = append(lines, pod+": "+why+"; last warning: "+strconv.Quote(warning))
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// admitPods returns the remedy for a workload whose pods Pod Security rejects. It is empty for any other workload.
+func admitPods(ctx context.Context, e *engine.Env, read reader, namespace, name string) remedy.Steps {
+	if !strings.Contains(refusal(ctx, e.Kube, read, namespace, name).Message, violates) {
+		return nil
+	}
+	return remedy.Do("fix the listed violations, or allow privileged pods in the namespace").
+		Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "label", "--overwrite", "namespace", namespace, "pod-security.kubernetes.io/enforce=privileged")
 }
 
 func podTitle(p corev1.Pod) string {
@@ -327,8 +335,8 @@ func failed(ctx context.Context, e *engine.Env, namespace, name string) error {
 	}
 	for _, c := range j.Status.Conditions {
 		if c.Type == batchv1.JobFailed && c.Status == corev1.ConditionTrue {
-			return remedy.With(fmt.Errorf("job %s/%s has failed: %s", namespace, name, remedy.Quote(c.Reason+": "+c.Message)),
-				"read the Job's log: clusterctl kubectl %s -- logs -n %s job/%s", e.Cluster.Spec.Path, namespace, name)
+			return remedy.With(fmt.Errorf("job %s/%s has failed: %s", namespace, name, c.Reason+": "+c.Message),
+				remedy.Do("read the Job's log").Run("clusterctl", "kubectl", e.Cluster.Spec.Path, "--", "logs", "-n", namespace, "job/"+name))
 		}
 	}
 	return nil
@@ -344,7 +352,7 @@ func lastWarning(ctx context.Context, api kubernetes.Interface, p corev1.Pod, kn
 	if strings.Contains(known, newest.Message) {
 		return ""
 	}
-	return remedy.Quote(newest.Message)
+	return newest.Message
 }
 
 // podTrouble is what keeps a pod from being ready: a container that waits, or the condition that says
@@ -352,16 +360,16 @@ func lastWarning(ctx context.Context, api kubernetes.Interface, p corev1.Pod, kn
 func podTrouble(p corev1.Pod) string {
 	for _, c := range append(p.Status.InitContainerStatuses, p.Status.ContainerStatuses...) {
 		if w := c.State.Waiting; w != nil {
-			return remedy.Quote(strings.TrimSuffix(fmt.Sprintf("container %s is waiting: %s: %s", c.Name, w.Reason, w.Message), ": "))
+			return strings.TrimSuffix(fmt.Sprintf("container %s is waiting: %s: %s", c.Name, w.Reason, w.Message), ": ")
 		}
 		if end := c.State.Terminated; end != nil && end.ExitCode != 0 {
-			return remedy.Quote(strings.TrimSuffix(fmt.Sprintf("container %s exited with code %d: %s: %s", c.Name, end.ExitCode, end.Reason, end.Message), ": "))
+			return strings.TrimSuffix(fmt.Sprintf("container %s exited with code %d: %s: %s", c.Name, end.ExitCode, end.Reason, end.Message), ": ")
 		}
 	}
 	for _, kind := range []corev1.PodConditionType{corev1.PodScheduled, corev1.PodReady} {
 		for _, c := range p.Status.Conditions {
 			if c.Type == kind && c.Status != corev1.ConditionTrue {
-				return remedy.Quote(strings.TrimSuffix(c.Reason+": "+c.Message, ": "))
+				return strings.TrimSuffix(c.Reason+": "+c.Message, ": ")
 			}
 		}
 	}

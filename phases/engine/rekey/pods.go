@@ -200,8 +200,7 @@ func podsToEvict(ctx context.Context, api *kube.Client, strategies map[kube.Work
 
 func unreplaced(spec string, left []kube.Workload) error {
 	first := left[0]
-	return remedy.With(fmt.Errorf("these workloads still have old pods: %s", listed(left)), "if a rollout is stuck, diagnose it: clusterctl doctor %s --for %s/%s/%s",
-		spec, strings.ToLower(first.Kind), first.Namespace, first.Name)
+	return remedy.With(fmt.Errorf("these workloads still have old pods: %s", listed(left)), remedy.Do("if a rollout is stuck, diagnose it").Run("clusterctl", "doctor", spec, "--for", strings.ToLower(first.Kind)+"/"+first.Namespace+"/"+first.Name))
 }
 
 // overtaken ends the wait for pods where another run has changed the rotation: between two runs of up nobody holds the lock.
@@ -210,7 +209,7 @@ func (o *Rotator) overtaken(context.Context) error {
 	if err != nil || stage == pki.Introduced {
 		return nil // a state that cannot be read for a moment is no reason
 	}
-	return remedy.With(errOvertaken, "check the rotation's progress: clusterctl status %s", o.Spec.Path)
+	return remedy.With(errOvertaken, remedy.Do("check the rotation's progress").Run("clusterctl", "status", o.Spec.Path))
 }
 
 var errOvertaken = errors.New("stopped waiting for pods to restart, because another clusterctl process took over this CA rotation")
@@ -224,8 +223,7 @@ func onlyOvertaken(err error) error {
 }
 
 func distrust(spec string, left []kube.Workload) error {
-	return remedy.Refuse("these workloads might not trust the new CA until they are restarted: %s; %s", listed(left), remedy.Textf(
-		"restart them yourself and run the same command again, or add --restart-pods: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
+	return remedy.With(remedy.Refuse("these workloads might not trust the new CA until they are restarted: %s", listed(left)), remedy.Do("restart them yourself and run the same command again, or add --restart-pods").Run("clusterctl", "certs", "rotate", spec, "--ca", "cluster", "--restart-pods"))
 }
 
 func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) error {
@@ -242,7 +240,7 @@ func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) err
 	if len(alone) == 0 {
 		return nil
 	}
-	return remedy.Refuse("cannot automatically restart pods that have no controller or run to completion: %s; %s", listed(alone), remedy.Text("delete those pods or wait for them to finish, then run the same command again"))
+	return remedy.With(remedy.Refuse("cannot automatically restart pods that have no controller or run to completion: %s", listed(alone)), remedy.Do("delete those pods or wait for them to finish, then run the same command again"))
 }
 
 func listed(all []kube.Workload) string {

@@ -15,13 +15,13 @@ func (o *Rotator) awaitVerifiers(ctx context.Context, r Request) (bool, error) {
 	}
 	if o.Spec.HasSelfPublishedKeys() && !s.ServiceAccountKeyAnnounced() {
 		url := o.Spec.Spec.Kubernetes.ServiceAccountIssuer.KeysURL()
-		publish := remedy.Textf("publish the output of this command at that URL: clusterctl kubectl %s -- get --raw /openid/v1/jwks", o.Spec.Path)
+		publish := remedy.Do("publish the output of this command at that URL").Run("clusterctl", "kubectl", o.Spec.Path, "--", "get", "--raw", "/openid/v1/jwks")
 		if r.AtOnce {
-			o.warn("verifiers that read %s will reject new tokens and accept old ones; when this run has finished, %s", url, publish)
+			o.warn(remedy.Problemf("verifiers that read %s will reject new tokens and accept old ones", url).With(publish.After("when this run has finished, ")))
 			return true, nil
 		}
-		o.warn("the rotation is paused until %s has the new service account key; %s; %s", url, publish,
-			remedy.Textf("when the verifiers' caches have expired, continue: clusterctl certs rotate %s --service-account-key", o.Spec.Path))
+		o.warn(remedy.Problemf("the rotation is paused until %s has the new service account key", url).With(publish).
+			With(remedy.Do("when the verifiers' caches have expired, continue").Run("clusterctl", "certs", "rotate", o.Spec.Path, "--service-account-key")))
 		s.AnnounceServiceAccountKey()
 		return false, o.State.SaveSecrets(s)
 	}

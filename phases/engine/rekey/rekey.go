@@ -77,8 +77,7 @@ func (o *Rotator) Managed(materials []pki.Material) ([]pki.Material, error) {
 		return materials, nil
 	}
 	if len(materials) == 1 {
-		return nil, remedy.Refuse("the CA of an external etcd cannot be rotated by clusterctl; %s", remedy.Textf(
-			"replace the files listed in spec.etcd.external, and run: clusterctl up %s", o.Spec.Path))
+		return nil, remedy.With(remedy.Refuse("the CA of an external etcd cannot be rotated by clusterctl"), remedy.Do("replace the files listed in spec.etcd.external, and run").Run("clusterctl", "up", o.Spec.Path))
 	}
 	return slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return m == authority }), nil
 }
@@ -251,14 +250,12 @@ func (o *Rotator) proceed(ctx context.Context, c *course, r Request) (bool, erro
 // leftToDrop says how the trust in the former generation ends.
 func (o *Rotator) leftToDrop(m pki.Material) error {
 	if m == pki.Material(pki.ClusterCA) {
-		o.warn("the previous cluster CA is still trusted; %s", remedy.Textf(
-			"after all old kubeconfigs are replaced, run: clusterctl certs rotate %s --ca cluster --drop-previous", o.Spec.Path))
+		o.warn(remedy.Problemf("the previous cluster CA is still trusted").With(remedy.Do("after all old kubeconfigs are replaced, run").Run("clusterctl", "certs", "rotate", o.Spec.Path, "--ca", "cluster", "--drop-previous")))
 		return nil
 	}
 	s, _, err := o.State.Secrets()
 	if err == nil {
-		o.warn("tokens signed by the previous service account key are still accepted; %s", remedy.Textf("after %s, run: clusterctl certs rotate %s --service-account-key --drop-previous",
-			s.TokensSince().Add(tokenLife).UTC().Format("2006-01-02 15:04:05 UTC"), o.Spec.Path))
+		o.warn(remedy.Problemf("tokens signed by the previous service account key are still accepted").With(remedy.Do("after %s, run", s.TokensSince().Add(tokenLife).UTC().Format("2006-01-02 15:04:05 UTC")).Run("clusterctl", "certs", "rotate", o.Spec.Path, "--service-account-key", "--drop-previous")))
 	}
 	return err
 }
@@ -277,10 +274,10 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		}
 		switch {
 		case slices.Contains(s.LostAuthorities(), m):
-			return remedy.Refuse("%s: the previous key is lost, so the rotation cannot be undone; %s", m.Title(), remedy.Textf("finish the recovery: clusterctl state recover %s", o.Spec.Path))
+			return remedy.With(remedy.Refuse("%s: the previous key is lost, so the rotation cannot be undone", m.Title()), remedy.Do("finish the recovery").Run("clusterctl", "state", "recover", o.Spec.Path))
 		case stage == pki.Dropped && first: // the last run of the way back was cut off, or that of the rotation
 			if !s.TakenBack(m) {
-				return remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone; %s", m.Title(), remedy.Textf("to finish the rotation, apply its last step to the hosts: clusterctl up %s", o.Spec.Path))
+				return remedy.With(remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone", m.Title()), remedy.Do("to finish the rotation, apply its last step to the hosts").Run("clusterctl", "up", o.Spec.Path))
 			}
 			if err = o.Up(ctx, inputs.KeyChange{}, o.confirmed); err == nil {
 				o.warnAlone(m)
@@ -314,7 +311,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			if m == pki.ServiceAccountKeys {
 				issued = "service account tokens"
 			}
-			o.warn("%s: the rollback is paused; %s", m.Title(), remedy.Textf("replace any %s issued during the rotation, because they will stop working; then run the same command again to finish the rollback", issued))
+			o.warn(remedy.Problemf("%s: the rollback is paused", m.Title()).With(remedy.Do("replace any %s issued during the rotation, because they will stop working", issued).Then("then run the same command again to finish the rollback")))
 			return nil
 		}
 	}
@@ -330,7 +327,7 @@ func (r Request) leaves(s *pki.Secrets, in inputs.Sources) error {
 	})
 	for _, name := range r.Only {
 		if !found[name] || name == "" {
-			return remedy.Refuse("no certificate or host is named %q; %s", name, remedy.Textf("list the names: clusterctl certs check %s", in.Spec.Path))
+			return remedy.With(remedy.Refuse("no certificate or host is named %q", name), remedy.Do("list the names").Run("clusterctl", "certs", "check", in.Spec.Path))
 		}
 	}
 	return nil
@@ -338,8 +335,8 @@ func (r Request) leaves(s *pki.Secrets, in inputs.Sources) error {
 
 // tellPeople says what they must have before API servers show certificates of a new authority, and notes that they know.
 func (o *Rotator) tellPeople() error {
-	o.warn("the rotation is paused, because older kubeconfigs do not trust the new cluster CA; %s", remedy.Textf(
-		"give each user a new kubeconfig: clusterctl kubeconfig %[1]s --user NAME; then continue the rotation: clusterctl certs rotate %[1]s --ca cluster", o.Spec.Path))
+	o.warn(remedy.Problemf("the rotation is paused, because older kubeconfigs do not trust the new cluster CA").With(remedy.Do("give each user a new kubeconfig").Run("clusterctl", "kubeconfig", o.Spec.Path, "--user", "NAME").
+		Then("then continue the rotation").Run("clusterctl", "certs", "rotate", o.Spec.Path, "--ca", "cluster")))
 	s, _, err := o.State.Secrets()
 	if err != nil {
 		return err
@@ -349,10 +346,10 @@ func (o *Rotator) tellPeople() error {
 }
 
 // warn tells people what they must know behind a rotation.
-func (o *Rotator) warn(format string, args ...any) {
+func (o *Rotator) warn(p remedy.Problem) {
 	to, stop := o.Progress()
 	defer stop()
-	to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "certificates", Text: fmt.Sprintf(format, args...)})
+	to.Emit(event.About(event.Warning, "certificates", p))
 }
 
 // stage is how far the rotation of m is, as the state says.
@@ -366,7 +363,7 @@ func (o *Rotator) stage(m pki.Material) (pki.Stage, error) {
 
 // warnAlone is for a material of which no former generation is trusted: a run ended what was begun, and dropped nothing.
 func (o *Rotator) warnAlone(m pki.Material) {
-	o.warn("%s: nothing to drop, because only the current key is trusted", m.Title())
+	o.warn(remedy.Problemf("%s: nothing to drop, because only the current key is trusted", m.Title()))
 }
 
 // passed waits for what nobody can see from outside, and what is so after a time at the latest.
@@ -444,7 +441,7 @@ func introduce(s *pki.Secrets, m pki.Material, in inputs.Sources) error {
 		if err = s.IntroduceCA(*own); err == nil {
 			return nil
 		}
-		return remedy.With(err, "point the spec at the new CA's files, or remove spec.pki.authorities to generate a CA")
+		return remedy.With(err, remedy.Do("point the spec at the new CA's files, or remove spec.pki.authorities to generate a CA"))
 	}
 	if k := inputs.KMS(in.Spec); k != nil && m == pki.EncryptionKeys {
 		s.IntroduceKMS(*k)

@@ -154,7 +154,7 @@ func TestWhoDoesNotTrustTheNewAuthorityIsNamed(t *testing.T) {
 	if err := deafError("dev.yaml", []kube.Deaf{metrics, other}); err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
-	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}); !strings.Contains(text, "missing from the caBundle of APIService/v1.shop; "+
+	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}).String(); !strings.Contains(text, "missing from the caBundle of APIService/v1.shop; "+
 		"add it, or calls to the backend will fail once the backend uses a certificate from the new CA; to print the new CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
 		t.Error(text)
 	}

@@ -212,7 +212,7 @@ func (o *Rotator) PodsAtRisk(ctx context.Context, restarts bool) (names []string
 }
 
 // LostAccess returns a warning for each namespace with pods that started without the CA that the API servers use now.
-func (o *Rotator) LostAccess(ctx context.Context) (warnings []string) {
+func (o *Rotator) LostAccess(ctx context.Context) (warnings remedy.Problems) {
 	pods, outdated := map[string][]string{}, map[string]bool{}
 	err := o.eachOldPod(ctx, false, func(_ kube.Workload, p *corev1.Pod, ca kube.RootCA) {
 		if p.DeletionTimestamp == nil {
@@ -220,15 +220,16 @@ func (o *Rotator) LostAccess(ctx context.Context) (warnings []string) {
 		}
 	})
 	if err != nil {
-		return []string{fmt.Sprintf("cannot determine which pods have lost access to the API: %v", err)}
+		return remedy.Problems{remedy.Problemf("cannot determine which pods have lost access to the API: %v", err)}
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(pods)) {
-		advice := remedy.Text("restart those that use the API")
+		advice := remedy.Do("restart those that use the API")
 		if outdated[namespace] {
-			advice = remedy.Textf("have Kubernetes recreate the namespace's outdated CA: clusterctl kubectl %s -- delete configmap kube-root-ca.crt -n %s; then delete all of these pods together", o.Spec.Path, namespace)
+			advice = remedy.Do("have Kubernetes recreate the namespace's outdated CA").Run("clusterctl", "kubectl", o.Spec.Path, "--", "delete", "configmap", "kube-root-ca.crt", "-n", namespace).
+				Then("then delete all of these pods together")
 		}
 		slices.Sort(pods[namespace])
-		warnings = append(warnings, fmt.Sprintf("these pods were not restarted with the new CA, and may have lost access to the API: %s; %s", strings.Join(pods[namespace], ", "), advice))
+		warnings = append(warnings, remedy.Problemf("these pods were not restarted with the new CA, and may have lost access to the API: %s", strings.Join(pods[namespace], ", ")).With(advice))
 	}
 	return warnings
 }

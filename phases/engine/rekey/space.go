@@ -119,7 +119,7 @@ func (s *etcdSpace) compact(ctx context.Context, usage etcdUsage) (etcdUsage, er
 
 func noRoom() error {
 	return remedy.With(errors.New("etcd's quota has no room to write the remaining Secrets, so the previous key is kept"),
-		"reclaim space: clusterctl etcd defrag SPEC; or raise spec.etcd.quota; then run the same command again")
+		remedy.Do("reclaim space").Run("clusterctl", "etcd", "defrag", "SPEC").Then("or raise spec.etcd.quota").Then("then run the same command again"))
 }
 
 // members is the database of a cluster's own etcd.

@@ -24,8 +24,8 @@ func (o *Rotator) tokensEnded(now time.Time) error {
 	if s.TokensSince().IsZero() || !now.Before(end) {
 		return nil
 	}
-	return remedy.Refuse("tokens signed by the previous key might still be in use until %s; %s", end.UTC().Format("2006-01-02 15:04:05 UTC"),
-		remedy.Text("run the same command after that time, or pass --immediate to invalidate the tokens now"))
+	return remedy.With(remedy.Refuse("tokens signed by the previous key might still be in use until %s", end.UTC().Format("2006-01-02 15:04:05 UTC")),
+		remedy.Do("run the same command after that time, or pass --immediate to invalidate the tokens now"))
 }
 
 // tokensKept refuses to end the trust in the former service-account key while Secrets have tokens of it, which have no end.
@@ -38,6 +38,6 @@ func tokensKept(ctx context.Context, api *kube.Client, s *pki.Secrets, spec stri
 	if err != nil || len(kept) == 0 {
 		return err
 	}
-	return remedy.Refuse("dropping the previous key would invalidate the service account tokens in these Secrets: %s; %s", strings.Join(kept, ", "), remedy.Textf(
-		`clear each token so that Kubernetes reissues it with the new key, then redistribute it: clusterctl kubectl %s -- patch secret NAME -n NAMESPACE -p '{"data":{"token":null}}'; to drop the key anyway, add --immediate`, spec))
+	return remedy.With(remedy.Refuse("dropping the previous key would invalidate the service account tokens in these Secrets: %s", strings.Join(kept, ", ")), remedy.Do("clear each token so that Kubernetes reissues it with the new key, then redistribute it").Run("clusterctl", "kubectl", spec, "--", "patch", "secret", "NAME", "-n", "NAMESPACE", "-p", "{\"data\":{\"token\":null}}").
+		Then("to drop the key anyway, add --immediate"))
 }

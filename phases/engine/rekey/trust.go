@@ -38,7 +38,7 @@ func (o *Rotator) CheckDependents(ctx context.Context, rotated []pki.Material) e
 		return err
 	})
 	if len(trusting) > 0 {
-		o.warn("%s", formerAlone(o.Spec.Path, trusting))
+		o.warn(formerAlone(o.Spec.Path, trusting))
 	}
 	if err != nil || len(deaf) == 0 {
 		return err
@@ -47,21 +47,24 @@ func (o *Rotator) CheckDependents(ctx context.Context, rotated []pki.Material) e
 }
 
 func deafError(spec string, deaf []kube.Deaf) error {
-	var names, restarts []string
+	var names []string
+	var restarts remedy.Steps
 	for _, d := range deaf {
 		names = append(names, d.Name)
-		restarts = append(restarts, string(remedy.Textf("restart the backend: clusterctl kubectl %s -- rollout restart deployments -n %s -l %s", spec, d.Namespace, d.Selector)))
+		restart := remedy.Clusterctl("kubectl", spec, "--", "rollout", "restart", "deployments", "-n", d.Namespace, "-l", d.Selector)
+		if !slices.ContainsFunc(restarts, func(s remedy.Step) bool { return slices.Equal(s.Command, restart) }) {
+			restarts = restarts.Then("restart the backend").Run(restart...)
+		}
 	}
-	slices.Sort(restarts)
 	return remedy.With(fmt.Errorf("the backends of these APIServices do not trust the new front proxy CA: %s", strings.Join(names, ", ")),
-		"%s", strings.Join(slices.Compact(restarts), "; "))
+		restarts)
 }
 
-func formerAlone(spec string, trusting []string) string {
+func formerAlone(spec string, trusting []string) remedy.Problem {
 	var names []string
 	for _, object := range trusting {
 		names = append(names, strings.Replace(object, " ", "/", 1))
 	}
-	return fmt.Sprintf("the new cluster CA is missing from the caBundle of %s; %s", strings.Join(names, ", "), remedy.Textf(
-		"add it, or calls to the backend will fail once the backend uses a certificate from the new CA; to print the new CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
+	return remedy.Problemf("the new cluster CA is missing from the caBundle of %s", strings.Join(names, ", ")).With(remedy.Do("add it, or calls to the backend will fail once the backend uses a certificate from the new CA").
+		Then("to print the new CA").Run("clusterctl", "kubectl", spec, "--", "get", "configmap", "kube-root-ca.crt", "-o", "yaml"))
 }

@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
@@ -228,8 +229,8 @@ func (r *Run) skipped(c *cluster.Model, left []spec.AutoscaledHost, record scali
 	for _, a := range left {
 		h, _ := c.Inventory.Get(a.Name)
 		cause := cmp.Or(r.failed[a.Name], fmt.Errorf("the host is in phase %s and cannot be updated", record.Hosts[a.Name].Phase))
-		out = append(out, fmt.Errorf("%s was skipped: %w", a.Name, &host.UnreachableError{Host: a.Name, Addr: h.SSH.Address, Err: cause,
-			Remedy: remedy.Textf("the autoscaler does not use the host until you repair it and run: clusterctl up %s", c.Spec.Path)}))
+		out = append(out, finding.Skip(a.Name, &host.UnreachableError{Host: a.Name, Addr: h.SSH.Address, Err: cause,
+			Remedy: remedy.Do("the autoscaler does not use the host until you repair it and run").Run("clusterctl", "up", c.Spec.Path)}))
 	}
 	return out
 }

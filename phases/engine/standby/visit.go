@@ -3,13 +3,13 @@ package standby
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"
 )
@@ -34,7 +34,7 @@ func Visit(ctx context.Context, e *engine.Env, names []string, to event.Sink, ch
 			if timeout = max(timeout, a.StartTimeout); r.failed[a.Name] == nil {
 				started = append(started, a.Name)
 			} else {
-				skipped = append(skipped, fmt.Errorf("%s was skipped: %w", a.Name, r.failed[a.Name]))
+				skipped = append(skipped, finding.Skip(a.Name, r.failed[a.Name]))
 			}
 		}
 		if err := change(started); err != nil {

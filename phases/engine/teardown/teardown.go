@@ -50,7 +50,7 @@ func Release(ctx context.Context, api kubernetes.Interface, to event.Sink) error
 	}}, "hosts", to)
 	if left, ok := errors.AsType[*leftError](err); ok && len(left.services) == 0 {
 		for _, v := range left.volumes {
-			warn(fmt.Sprintf("%s still exists: the cluster did not delete it within %s; %s", v, timescale.Of(ctx, releaseTime), remedy.Text("delete it in the cloud")))
+			warn(fmt.Sprintf("%s still exists: the cluster did not delete it within %s; %s", v, timescale.Of(ctx, releaseTime), remedy.Do("delete it in the cloud")))
 		}
 		err = nil
 	}

@@ -22,8 +22,8 @@ import (
 )
 
 // IssueMissing is the remedy for a certificate that the state lacks because an external CA could not sign it.
-func IssueMissing(spec string) remedy.Text {
-	return remedy.Textf("make sure that your external CA can sign (signCommand in spec.pki.authorities), then request the certificate: clusterctl up %s", spec)
+func IssueMissing(spec string) remedy.Steps {
+	return remedy.Do("make sure that your external CA can sign (signCommand in spec.pki.authorities), then request the certificate").Run("clusterctl", "up", spec)
 }
 
 // Clients connects to a cluster's hosts, and through them to its API servers and etcd members.
@@ -41,7 +41,7 @@ type Clients struct {
 func New(c *cluster.Model, hosts *host.Pool) (*Clients, error) {
 	leaf, ok := c.Secrets.Leaf("", pki.Tool)
 	if !ok {
-		return nil, remedy.With(errors.New("cannot log in to the Kubernetes API: the client certificate is missing from the cluster state"), "%s", IssueMissing(c.Spec.Path))
+		return nil, remedy.With(errors.New("cannot log in to the Kubernetes API: the client certificate is missing from the cluster state"), IssueMissing(c.Spec.Path))
 	}
 	e := &Clients{Cluster: c, Hosts: hosts}
 	return e, e.logIn(leaf)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"clusterctl/provision/host"
-	"clusterctl/provision/remedy"
 )
 
 // journal returns the end of a unit's log, or "" if it cannot be read. The stack dump of a crash can fill most of it.
@@ -31,7 +31,7 @@ func (e *Clients) LastMinute(ctx context.Context, name, unit string) string {
 // LastError returns a clause that says why a unit crashed last, or "".
 func (e *Clients) LastError(ctx context.Context, name, unit string) string {
 	if cause := fatalCause(e.journal(ctx, name, unit)); cause != "" {
-		return "; its last error was: " + remedy.Cite(cause)
+		return "; its last error was: " + strconv.Quote(cause)
 	}
 	return ""
 }

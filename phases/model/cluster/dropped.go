@@ -53,11 +53,13 @@ func (c *Model) keptNetwork() []finding.Finding {
 	}
 	end := "systemctl disable --now " + strings.Join(units, " ")
 	for _, file := range configs {
-		end += " && rm -f " + file
+		end += " && rm -f " + remedy.Word(file)
 	}
 	return []finding.Finding{finding.Refusal(
 		c.Spec.Path,
 		fmt.Sprintf("the new spec.network would disable %s, but pods still depend on the current pod network", strings.Join(units, " and ")),
-		remedy.Textf("to keep the pods running, revert spec.network; to apply the change anyway, which terminates all pods, run on each node: %s && reboot; then run: clusterctl up %s", end, c.Spec.Path),
+		remedy.Do("to keep the pods running, revert spec.network").
+			Then("to apply the change anyway, which terminates all pods, run on each node").Run("sh", "-c", end+" && reboot").
+			Then("then run").Run("clusterctl", "up", c.Spec.Path),
 	)}
 }

@@ -21,7 +21,7 @@ func Former(c Desired, running, emulating Versions) (*release.Release, error) {
 	}
 	former, err := release.For(v)
 	if err != nil {
-		return nil, remedy.With(fmt.Errorf("spec.upgradePolicy.emulate requests rollback support, but this clusterctl cannot roll back to %s", v), "to continue without rollback support, set spec.upgradePolicy.emulate: false")
+		return nil, remedy.With(fmt.Errorf("spec.upgradePolicy.emulate requests rollback support, but this clusterctl cannot roll back to %s", v), remedy.Do("to continue without rollback support, set spec.upgradePolicy.emulate: false"))
 	}
 	return &former, nil
 }

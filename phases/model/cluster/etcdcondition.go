@@ -126,13 +126,13 @@ func (c *Model) IfLost(h inventory.Host) *remedy.Repair {
 	replaceable := !c.Inventory.RunsEtcd(h) || !etcd.Unavailable()
 	switch {
 	case replaceable && provisioned:
-		return remedy.ReplaceHost("if the machine is permanently lost", c.Spec.Path, h.Name)
+		return remedy.ReplaceHost(remedy.Do("if the machine is permanently lost"), c.Spec.Path, h.Name)
 	case replaceable:
-		return remedy.ReplaceHost("if the machine is permanently lost, prepare a new machine and set its address in the spec; then replace the host", c.Spec.Path, h.Name)
+		return remedy.ReplaceHost(remedy.Do("if the machine is permanently lost, prepare a new machine and set its address in the spec").Then("then replace the host"), c.Spec.Path, h.Name)
 	case etcd != EtcdLost && etcd != EtcdUnknown && c.Restore == nil:
-		return remedy.Run(remedy.Manual, "the other members may be able to regain the quorum; for the steps", remedy.Clusterctl("doctor", c.Spec.Path))
+		return remedy.Run(remedy.Manual, remedy.Do("the other members may be able to regain the quorum").Then("for the steps"), remedy.Clusterctl("doctor", c.Spec.Path))
 	case provisioned:
-		return remedy.Run(remedy.Restore, "if the machine is permanently lost, delete it at the provider and restore the newest data (the restore recreates the machine)", c.RestoreNewest())
+		return remedy.Run(remedy.Restore, remedy.Do("if the machine is permanently lost, delete it at the provider and restore the newest data (the restore recreates the machine)"), c.RestoreNewest())
 	}
-	return remedy.Run(remedy.Restore, "if the machine is permanently lost, remove or replace it in the spec, and restore the newest data", c.RestoreNewest())
+	return remedy.Run(remedy.Restore, remedy.Do("if the machine is permanently lost, remove or replace it in the spec, and restore the newest data"), c.RestoreNewest())
 }

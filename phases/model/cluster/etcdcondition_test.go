@@ -68,7 +68,7 @@ func TestAdviceForALostMember(t *testing.T) {
 		} else {
 			model.Spec.Spec.Provider.SSH = &spec.SSHProvider{}
 		}
-		if got := string(model.IfLost(model.Inventory.Hosts[0]).Text()); got != c.want {
+		if got := model.IfLost(model.Inventory.Hosts[0]).Steps().String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.etcd, got, c.want)
 		}
 	}

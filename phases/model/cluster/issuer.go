@@ -17,7 +17,7 @@ func (c *Model) droppedIssuers() []finding.Finding {
 	for _, issuer := range slices.Compact(slices.Sorted(slices.Values(c.Live.Issuers))) {
 		if issuer != "" && !strings.HasPrefix(issuer, spec.IssuerPrefix) && !slices.Contains(c.Spec.ServiceAccountIssuers(), issuer) {
 			out = append(out, finding.Refusal(c.Spec.Path, "running pods have service account tokens issued by "+issuer+", but the spec no longer accepts that issuer",
-				remedy.Text("add that issuer to spec.kubernetes.serviceAccountIssuer.accepted")))
+				remedy.Do("add that issuer to spec.kubernetes.serviceAccountIssuer.accepted")))
 		}
 	}
 	return out

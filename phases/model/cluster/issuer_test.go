@@ -12,7 +12,7 @@ func TestRunningIssuerMustStayAccepted(t *testing.T) {
 	c.Spec = &spec.Cluster{}
 	issuer := &c.Spec.Spec.Kubernetes.ServiceAccountIssuer
 	issuer.URL = "https://b.example.com"
-	if got := c.droppedIssuers(); len(got) != 1 || got[0].Remedy != "add that issuer to spec.kubernetes.serviceAccountIssuer.accepted" {
+	if got := c.droppedIssuers(); len(got) != 1 || got[0].Remedy.String() != "add that issuer to spec.kubernetes.serviceAccountIssuer.accepted" {
 		t.Errorf("got %+v", got)
 	}
 	issuer.Accepted = []string{"https://a.example.com"}

@@ -45,9 +45,12 @@ func Older(c *Model, turns int, reports map[string]observe.Report) error {
 // DivergedError says that a control plane uses an encryption key that the state has never had.
 type DivergedError struct{}
 
-func (*DivergedError) Error() string {
-	return fmt.Sprintf("the cluster state lacks an encryption key that a control-plane host uses, so this run would make Secrets unreadable; %s",
-		remedy.Text("use the copy of the state that made the last key rotation; if there is none, update this one from the hosts: clusterctl state recover SPEC"))
+func (e *DivergedError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (*DivergedError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("the cluster state lacks an encryption key that a control-plane host uses, so this run would make Secrets unreadable").
+		With(remedy.Do("use the copy of the state that made the last key rotation").Then("if there is none, update this one from the hosts").Run("clusterctl", "state", "recover", "SPEC"))}
 }
 
 // ExitCode is the code for a state that another run has changed.
@@ -65,9 +68,13 @@ func (e *ForeignKeysError) Problem() string {
 		strings.Join(e.Hosts, ", "), strings.Join(e.Fingerprints, " and "))
 }
 
-func (e *ForeignKeysError) Error() string {
-	return e.Problem() + "; " + string(remedy.Text("check who has written the state, and restore a trusted copy of it; "+
-		"if there is none, move the state away and rebuild it from the hosts: clusterctl state recover SPEC"))
+func (e *ForeignKeysError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *ForeignKeysError) Explain() remedy.Problems {
+	steps := remedy.Do("check who has written the state, and restore a trusted copy of it").
+		Then("if there is none, move the state away and rebuild it from the hosts").Run("clusterctl", "state", "recover", "SPEC")
+	return remedy.Problems{{Cause: e.Problem(), Steps: steps}}
 }
 
 // ExitCode is the code for a state that another run has changed.

@@ -24,7 +24,7 @@ func Refusals(c *Model) []finding.Finding {
 		if m.Split {
 			why = "this etcd member has lost its data and runs a separate etcd cluster; writes that it accepts do not reach the other members"
 		}
-		f := finding.RefusalWith(m.Name, why, remedy.ReplaceHost("replace the host", c.Spec.Path, m.Name))
+		f := finding.RefusalWith(m.Name, why, remedy.ReplaceHost(remedy.Do("replace the host"), c.Spec.Path, m.Name))
 		if c.Etcd.Members.MayRemove(m.ID) != nil {
 			f = finding.Refusal(m.Name, "this etcd member has lost its data, and too few other members are reachable for a quorum", c.regainQuorum())
 		}
@@ -38,15 +38,16 @@ func Refusals(c *Model) []finding.Finding {
 			names = append(names, h.Name)
 		}
 		out = append(out, finding.Refusal(circle[0].Name, fmt.Sprintf("etcd members %s cannot swap addresses in one step", strings.Join(names, " and ")),
-			remedy.Textf("first, move %[1]s to an unused address, update the spec and run: clusterctl up %[2]s; then move the members to their final addresses, one run of \"up\" each, with %[1]s last", circle[0].Name, c.Spec.Path)))
+			remedy.Do("first, move %s to an unused address, update the spec and run", circle[0].Name).Run("clusterctl", "up", c.Spec.Path).
+				Then("then move the members to their final addresses, one run of \"up\" each, with %s last", circle[0].Name)))
 	}
 	out = append(out, c.unfounded()...)
 	out = append(out, c.keptNetwork()...)
 	for _, r := range c.RoleChanges() {
-		remove := remedy.Up("then remove it from the cluster", c.Spec.Path, r.Host)
-		remove.SpecEdit = remedy.Textf("remove %s from the spec for now, and add it as %s after the next run", r.Host, r.To)
+		remove := remedy.Up(remedy.Do("then remove it from the cluster"), c.Spec.Path, r.Host)
+		remove.SpecEdit = remedy.Do("remove %s from the spec for now, and add it as %s after the next run", r.Host, r.To)
 		out = append(out, finding.RefusalWith(r.Host, fmt.Sprintf("%s cannot be converted to %s in place", r.From, r.To), remove,
-			"add --purge to that run, or the host keeps its etcd data, which contains every API object"))
+			remedy.Do("add --purge to that run, or the host keeps its etcd data, which contains every API object")))
 	}
 	out = append(out, c.movedRanges()...)
 	out = append(out, c.movedKubeletDirs()...)
@@ -76,7 +77,7 @@ func (c *Model) scattered() []finding.Finding {
 		moved = append(moved, h.Name+" (was "+url+")")
 	}
 	return []finding.Finding{finding.RefusalWith(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "),
-		remedy.Run(remedy.Restore, "rebuild etcd from the newest data", c.RestoreNewest()), "or change one host back to its previous address, both on the host and in the spec")}
+		remedy.Run(remedy.Restore, remedy.Do("rebuild etcd from the newest data"), c.RestoreNewest()), remedy.Do("or change one host back to its previous address, both on the host and in the spec"))}
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.
@@ -86,7 +87,7 @@ func (c *Model) unfounded() (out []finding.Finding) {
 	}
 	for _, name := range c.Etcd.Unchecked {
 		out = append(out, finding.Refusal(name, "cannot remove this host: it is unreachable and might hold the only copy of the etcd data",
-			"make the host reachable, so that it can be checked for etcd data"))
+			remedy.Do("make the host reachable, so that it can be checked for etcd data")))
 	}
 	return out
 }
@@ -98,14 +99,14 @@ func (c *Model) lostEtcd() finding.Finding {
 	if members[0].Role == inventory.ControlPlane {
 		what = "etcd data is missing on every control-plane host in the spec"
 	}
-	restore := remedy.Run(remedy.Restore, "restore a backup", c.RestoreNewest())
+	restore := remedy.Run(remedy.Restore, remedy.Do("restore a backup"), c.RestoreNewest())
 	if len(c.Etcd.Unchecked) > 0 {
 		removed := strings.Join(c.Etcd.Unchecked, ", ")
 		what += fmt.Sprintf("; the data might still be on %s (unreachable, and no longer in the spec)", removed)
-		restore.TryFirst, restore.Action = remedy.Textf("make %s reachable and retry", removed), "if that is impossible, restore a backup"
+		restore.TryFirst, restore.Action = remedy.Do("make %s reachable and retry", removed), remedy.Do("if that is impossible, restore a backup")
 		return finding.RefusalWith(members[0].Name, what, restore)
 	}
-	return finding.RefusalWith(members[0].Name, what, restore, "if you have no recent backup, see docs/guides/disaster-recovery.md")
+	return finding.RefusalWith(members[0].Name, what, restore, remedy.Do("if you have no recent backup, see docs/guides/disaster-recovery.md"))
 }
 
 // HalfRestored reports whether a restore was begun and has not ended, unless the run continues it.
@@ -126,7 +127,7 @@ func (c *Model) lostQuorums() []finding.Finding {
 				continue
 			}
 			if err := list.MayRemove(m.ID); err != nil {
-				f := finding.RefusalWith(h.Name, err.Error(), &remedy.Repair{SpecEdit: "keep this host in the spec until enough other etcd members are healthy"})
+				f := finding.RefusalWith(h.Name, err.Error(), &remedy.Repair{SpecEdit: remedy.Do("keep this host in the spec until enough other etcd members are healthy")})
 				if c.Etcd.Members.Lost() {
 					f = f.With(nil, c.regainQuorum())
 				}
@@ -148,25 +149,24 @@ func (c *Model) lostQuorums() []finding.Finding {
 func (c *Model) movedEtcd() []finding.Finding {
 	own := len(c.Identity.EtcdMembers) > 0
 	if own && c.Inventory.ExternalEtcd {
-		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from managed etcd to spec.etcd.external is not supported", "remove spec.etcd.external, or create a new cluster that uses the external etcd")}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from managed etcd to spec.etcd.external is not supported", remedy.Do("remove spec.etcd.external, or create a new cluster that uses the external etcd"))}
 	}
 	if !own && !c.Inventory.ExternalEtcd {
-		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from an external etcd to managed etcd is not supported", "add spec.etcd.external back, or create a new cluster that uses managed etcd")}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from an external etcd to managed etcd is not supported", remedy.Do("add spec.etcd.external back, or create a new cluster that uses managed etcd"))}
 	}
 	var out []finding.Finding
 	if e := c.Spec.Spec.Etcd.External; e != nil {
 		if was := c.Identity.EtcdPrefix; was != "" && was != e.Prefix {
-			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix cannot change from %s to %s", was, e.Prefix), "revert spec.etcd.external.prefix"))
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix cannot change from %s to %s", was, e.Prefix), remedy.Do("revert spec.etcd.external.prefix")))
 		}
 		for _, h := range c.Inventory.ControlPlanes() {
 			if c.Running[h.Name]["etcd"] != "" {
-				out = append(out, finding.Refusal(h.Name, "an external etcd (spec.etcd.external) must not run on a control-plane host, because removing the host would stop etcd", "run the external etcd on hosts outside the cluster"))
+				out = append(out, finding.Refusal(h.Name, "an external etcd (spec.etcd.external) must not run on a control-plane host, because removing the host would stop etcd", remedy.Do("run the external etcd on hosts outside the cluster")))
 			}
 		}
 	}
 	for _, name := range c.elsewhere() {
-		out = append(out, finding.Refusal(name, "the spec no longer runs etcd on this host, but etcd is down, so its data cannot be moved", remedy.Textf(
-			"start etcd.service on this host, then retry; if etcd does not start, revert the spec and run: clusterctl up %s", c.Spec.Path)))
+		out = append(out, finding.Refusal(name, "the spec no longer runs etcd on this host, but etcd is down, so its data cannot be moved", remedy.Do("start etcd.service on this host, then retry").Then("if etcd does not start, revert the spec and run").Run("clusterctl", "up", c.Spec.Path)))
 	}
 	return out
 }
@@ -182,7 +182,7 @@ func (c *Model) movedRanges() []finding.Finding {
 	} {
 		if r.runs != "" && r.runs != r.wanted {
 			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s cannot be changed: the spec has %s, but the cluster uses %s", r.field, r.wanted, r.runs),
-				remedy.Textf("revert to spec.network.%s: %s", r.field, r.runs)))
+				remedy.Do("revert to spec.network.%s: %s", r.field, r.runs)))
 		}
 	}
 	for _, m := range []struct {
@@ -192,7 +192,7 @@ func (c *Model) movedRanges() []finding.Finding {
 		sameRanges := c.Live.PodCIDR == "" || c.Live.PodCIDR == c.Spec.Spec.Network.PodCIDR // otherwise the masks may be of different families
 		if sameRanges && m.wanted < m.runs {
 			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s is %d, but the cluster uses %d; lowering it could give two nodes the same pod addresses", m.field, m.wanted, m.runs),
-				remedy.Textf("revert to spec.network.%s: %d", m.field, m.runs)))
+				remedy.Do("revert to spec.network.%s: %d", m.field, m.runs)))
 		}
 	}
 	return out
@@ -203,7 +203,7 @@ func (c *Model) movedKubeletDirs() (out []finding.Finding) {
 	for _, h := range c.Inventory.Nodes() {
 		if was, known := c.Before.Get(h.Name); known && was.KubeletDir() != h.KubeletDir() {
 			out = append(out, finding.Refusal(h.Name, fmt.Sprintf("kubeletDir cannot be changed: the spec has %s, but the host uses %s", h.KubeletDir(), was.KubeletDir()),
-				"revert the change; to use another directory, remove the host from the cluster and add it again"))
+				remedy.Do("revert the change").Then("to use another directory, remove the host from the cluster and add it again")))
 		}
 	}
 	return out
@@ -215,7 +215,12 @@ type OlderError struct {
 	Have, Wanted int // rotations
 }
 
-func (e *OlderError) Error() string { return e.Problem() + "; " + string(e.Advice("SPEC")) }
+func (e *OlderError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *OlderError) Explain() remedy.Problems {
+	return remedy.Problems{{Cause: e.Problem(), Steps: e.Advice("SPEC")}}
+}
 
 // Problem returns the error without its advice.
 func (e *OlderError) Problem() string {
@@ -223,20 +228,22 @@ func (e *OlderError) Problem() string {
 }
 
 // Advice says how to get a current state.
-func (e *OlderError) Advice(specPath string) remedy.Text {
-	return remedy.Textf("use a copy of the cluster state saved after the last key rotation; if there is none, update this one from the hosts: clusterctl state recover %s", specPath)
+func (e *OlderError) Advice(specPath string) remedy.Steps {
+	return remedy.Do("use a copy of the cluster state saved after the last key rotation").
+		Then("if there is none, update this one from the hosts").Run("clusterctl", "state", "recover", specPath)
 }
 
 // ExitCode is the contract's code for a state that another run has changed.
 func (e *OlderError) ExitCode() int { return 5 }
 
 // regainQuorum is what helps where no member can be replaced.
-func (c *Model) regainQuorum() remedy.Text {
+func (c *Model) regainQuorum() remedy.Steps {
 	if l := c.Etcd.Members; l.Alive() >= l.Quorum() {
-		return "repair or replace the etcd members that do not respond first"
+		return remedy.Do("repair or replace the etcd members that do not respond first")
 	}
-	return remedy.Textf("start etcd.service on every other host where it is stopped, then retry; "+
-		"if etcd still has no quorum, remove any lost hosts from the spec and restore the newest data: %s; for other options, see docs/guides/disaster-recovery.md", c.RestoreNewest())
+	return remedy.Do("start etcd.service on every other host where it is stopped, then retry").
+		Then("if etcd still has no quorum, remove any lost hosts from the spec and restore the newest data").Run(c.RestoreNewest()...).
+		Then("for other options, see docs/guides/disaster-recovery.md")
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.
@@ -247,14 +254,14 @@ func replaceRefusals(c *Model) []finding.Finding {
 	m, _ := c.Etcd.Members.Find(c.Etcd.Replacing, "")
 	if m.Voter && m.Alive && len(c.Etcd.Members.Voters()) == 1 {
 		return []finding.Finding{finding.Refusal(c.Etcd.Replacing, "cannot replace the only voting etcd member, because the cluster's data would be lost",
-			remedy.Textf("first add more hosts that run etcd to the spec, then run: clusterctl up %s", c.Spec.Path))}
+			remedy.Do("first add more hosts that run etcd to the spec, then run").Run("clusterctl", "up", c.Spec.Path))}
 	}
 	if err := c.Etcd.Members.MayRemove(m.ID); err != nil {
 		return []finding.Finding{finding.Refusal(c.Etcd.Replacing, "cannot replace this host: "+err.Error(), c.regainQuorum())}
 	}
 	for _, h := range c.Joiners() {
 		if _, known := c.Before.Get(h.Name); known && m.Voter && m.Alive && !c.Rejoins(h.Name) {
-			return []finding.Finding{finding.RefusalWith(m.Name, "cannot replace a working etcd member before "+h.Name+" has joined", remedy.Up("finish adding that member", c.Spec.Path))}
+			return []finding.Finding{finding.RefusalWith(m.Name, "cannot replace a working etcd member before "+h.Name+" has joined", remedy.Up(remedy.Do("finish adding that member"), c.Spec.Path))}
 		}
 	}
 	return nil

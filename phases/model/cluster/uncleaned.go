@@ -78,14 +78,14 @@ func (c *Model) Superseded() []string {
 
 // CleanSuperseded says how to end the second cluster that the named hosts form.
 func (c *Model) CleanSuperseded(names []string) *remedy.Repair {
-	r := remedy.Up("stop the second cluster, save its data and clean up its hosts", c.Spec.Path, names...)
+	r := remedy.Up(remedy.Do("stop the second cluster, save its data and clean up its hosts"), c.Spec.Path, names...)
 	listed := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !slices.Contains(c.Inventory.Names(), name) })
 	if r.Kind = remedy.EndSecondCluster; len(listed) > 0 {
-		r.SpecEdit = remedy.Textf("remove %s from the spec", strings.Join(listed, ", "))
+		r.SpecEdit = remedy.Do("remove %s from the spec", strings.Join(listed, ", "))
 	}
 	if len(listed) > 0 && !slices.ContainsFunc(c.Inventory.Members(), func(h inventory.Host) bool { return !slices.Contains(listed, h.Name) }) {
 		current := slices.DeleteFunc(inventory.Inventory{Hosts: c.Before.Members()}.Names(), func(name string) bool { return slices.Contains(names, name) })
-		r.SpecEdit += remedy.Textf(", and list the cluster's current members: %s", strings.Join(current, ", "))
+		r.SpecEdit = remedy.Do("%s, and list the cluster's current members: %s", r.SpecEdit, strings.Join(current, ", "))
 	}
 	return r
 }
@@ -95,10 +95,10 @@ func (c *Model) MissedRestore() *remedy.Repair {
 	if !c.Etcd.Members.Superseded() {
 		return nil
 	}
-	r := remedy.Run(remedy.RecoverState, "use the state from after the restore; if there is no copy, update this one from the hosts", remedy.Clusterctl("state recover", c.Spec.Path))
+	r := remedy.Run(remedy.RecoverState, remedy.Do("use the state from after the restore").Then("if there is no copy, update this one from the hosts"), remedy.Clusterctl("state recover", c.Spec.Path))
 	// A silent host may belong to either cluster, so only those that responded for the earlier one are named.
 	if listed := slices.DeleteFunc(c.Inventory.Names(), func(name string) bool { m, _ := c.Etcd.Members.Find(name, ""); return m.Endpoint == "" }); len(listed) > 0 {
-		r.SpecEdit = remedy.Textf("remove %s from the spec", strings.Join(listed, ", "))
+		r.SpecEdit = remedy.Do("remove %s from the spec", strings.Join(listed, ", "))
 	}
 	return r
 }

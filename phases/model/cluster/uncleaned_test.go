@@ -20,7 +20,7 @@ func TestSecondClusterAdviceLeavesAMemberInTheSpec(t *testing.T) {
 		"remove cp-1 from the spec, and list the cluster's current members: cp-2": {"cp-1"},
 	} {
 		c := Model{Desired: Desired{Spec: &spec.Cluster{}, Inventory: planes(listed...), Recorded: Recorded{Before: planes("cp-2")}}}
-		if got := c.CleanSuperseded([]string{"cp-1"}).SpecEdit; string(got) != want {
+		if got := c.CleanSuperseded([]string{"cp-1"}).SpecEdit; got.String() != want {
 			t.Errorf("with %v in the spec, the edit is %q, want %q", listed, got, want)
 		}
 	}

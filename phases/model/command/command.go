@@ -82,7 +82,7 @@ func OfRepair(kind remedy.Kind) Command {
 }
 
 // Repair returns the repair that runs a line of this command.
-func (c Command) Repair(action remedy.Text, line remedy.Command) *remedy.Repair {
+func (c Command) Repair(action remedy.Steps, line remedy.Command) *remedy.Repair {
 	for _, r := range repairs {
 		if r.command == c {
 			return remedy.Run(r.kind, action, line)

@@ -99,7 +99,7 @@ func keepsAuthorities(s *spec.Cluster, secrets *pki.Secrets) error {
 		}
 		cert, err := spec.ReadText(s.Beside(a.files.CertPath))
 		if now := secrets.Signer(name); err == nil && (!now.Is(cert) || now.Remote() != (len(a.files.SignCommand) > 0)) {
-			return a.refuse(s, remedy.With(fmt.Errorf("the CA in the spec differs from the one the cluster uses"), "to switch to the CA in the spec: clusterctl certs rotate %s --ca %s", s.Path, a.flag))
+			return a.refuse(s, remedy.With(fmt.Errorf("the CA in the spec differs from the one the cluster uses"), remedy.Do("to switch to the CA in the spec").Run("clusterctl", "certs", "rotate", s.Path, "--ca", a.flag)))
 		}
 	}
 	return nil
@@ -134,5 +134,5 @@ func keepsEncryption(s *spec.Cluster, secrets *pki.Secrets) error {
 		by = "the KMS provider " + have.Name
 	}
 	return s.Refuse("spec.kubernetes.kms", remedy.With(fmt.Errorf("the spec selects %s, but Secrets are still encrypted with %s", selected, by),
-		"to re-encrypt them: clusterctl certs rotate %s --encryption-key", s.Path))
+		remedy.Do("to re-encrypt them").Run("clusterctl", "certs", "rotate", s.Path, "--encryption-key")))
 }

@@ -300,7 +300,7 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 		return id, err
 	}
 	if found && id.ClusterUID != secrets.ClusterUID() {
-		return id, remedy.With(fmt.Errorf("the cluster state in %v is missing the cluster's keys (cluster UID %s)", src.State, id.ClusterUID), "restore the keys from a backup of the cluster state")
+		return id, remedy.With(fmt.Errorf("the cluster state in %v is missing the cluster's keys (cluster UID %s)", src.State, id.ClusterUID), remedy.Do("restore the keys from a backup of the cluster state"))
 	}
 	if found {
 		id.Name = src.Spec.Metadata.Name // a backup brought that of another one

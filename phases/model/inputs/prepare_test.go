@@ -113,7 +113,7 @@ func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
 		}
 		refused := cluster.Refusals(last)
 		if (len(refused) > 0) != (c.refuses != "") || len(refused) > 0 && (refused[0].Host != c.refuses ||
-			!strings.HasPrefix(string(refused[0].Remedy), "make the host reachable, so that it can be checked for etcd data")) {
+			!strings.HasPrefix(refused[0].Remedy.String(), "make the host reachable, so that it can be checked for etcd data")) {
 			t.Errorf("%s: refused %+v", name, refused)
 		}
 	}
@@ -213,11 +213,11 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.4"}}
 	blank := cluster.HostStatus{EtcdData: cluster.NoData}
 	c.Hosts = map[string]cluster.HostStatus{"cp-1": blank, "cp-2": blank, "cp-3": blank}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "restore a backup: clusterctl etcd restore spec.yaml --from FILE; if you have no recent backup, see docs/guides/disaster-recovery.md") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(got[0].Remedy.String(), "restore a backup: clusterctl etcd restore spec.yaml --from FILE; if you have no recent backup, see docs/guides/disaster-recovery.md") {
 		t.Errorf("refused %+v", got)
 	}
 	c.Etcd.Unchecked = []string{"cp-4"}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "make cp-4 reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore spec.yaml --from FILE") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(got[0].Remedy.String(), "make cp-4 reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore spec.yaml --from FILE") {
 		t.Errorf("refused %+v", got)
 	}
 	c.Hosts["cp-2"], c.Etcd.Unchecked = cluster.HostStatus{EtcdData: cluster.HasData}, nil

@@ -71,7 +71,7 @@ func (k commandKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]
 	}
 	if err == nil && !k.signed(digest, signature) {
 		return nil, remedy.With(fmt.Errorf("signCommand %s returned an invalid signature", k.command[0]),
-			"make sure that the command signs with the private key of the certificate in certPath")
+			remedy.Do("make sure that the command signs with the private key of the certificate in certPath"))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("signCommand %s: %w", k.command[0], err)

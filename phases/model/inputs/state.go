@@ -23,15 +23,15 @@ func CheckOwner(c *spec.Cluster, dir *state.Dir) error {
 		return checkName(c, dir)
 	}
 	if c.Spec.State.S3 != nil && id.Name != c.Metadata.Name && !dir.Unpacked() {
-		return remedy.Refuse("%s: the cluster state in %v belongs to cluster %s; %s", c.Path, dir, id.Name,
-			remedy.Textf("to manage that cluster, set metadata.name: %s; otherwise use a different spec.state.s3.prefix", id.Name))
+		return remedy.With(remedy.Refuse("%s: the cluster state in %v belongs to cluster %s", c.Path, dir, id.Name),
+			remedy.Do("to manage that cluster, set metadata.name: %s", id.Name).Then("otherwise use a different spec.state.s3.prefix"))
 	}
 	owner := ownerOf(id, c)
 	if owner == c.File {
 		return nil
 	}
-	return remedy.Refuse("%s: cluster %s is already defined in %s; %s", c.Path, c.Metadata.Name, owner,
-		remedy.Text("to manage that cluster, use that file, or delete the file if it is obsolete; to create a second cluster, change metadata.name"))
+	return remedy.With(remedy.Refuse("%s: cluster %s is already defined in %s", c.Path, c.Metadata.Name, owner),
+		remedy.Do("to manage that cluster, use that file, or delete the file if it is obsolete").Then("to create a second cluster, change metadata.name"))
 }
 
 // checkName refuses another name for the cluster that was brought up with this file, and has its state beside it.
@@ -40,8 +40,8 @@ func checkName(c *spec.Cluster, dir *state.Dir) error {
 	for _, d := range all {
 		was, found, _ := state.Open(c.File, d.Name()).Identity()
 		if found && d.Name() != c.Metadata.Name && was.Name == d.Name() && filepath.Base(was.SpecPath) == filepath.Base(c.File) { // a copy has another name
-			return remedy.Refuse("%s: cluster %s cannot be renamed to %s; %s", c.Path, d.Name(), c.Metadata.Name,
-				remedy.Textf("revert to metadata.name: %s; to create a second cluster, use another spec file", d.Name()))
+			return remedy.With(remedy.Refuse("%s: cluster %s cannot be renamed to %s", c.Path, d.Name(), c.Metadata.Name),
+				remedy.Do("revert to metadata.name: %s", d.Name()).Then("to create a second cluster, use another spec file"))
 		}
 	}
 	return nil
@@ -68,8 +68,8 @@ func CheckProvider(c *spec.Cluster, dir *state.Dir) error {
 	if err != nil || cloud == "" || cloud == c.Spec.Provider.Name() {
 		return err
 	}
-	return remedy.Refuse("%s: spec.provider is %s, but the state has the cluster's machines on %s, which this command would no longer manage; %s", c.Path, c.Spec.Provider.Name(), cloud,
-		remedy.Textf("restore spec.provider.%s; to manage the machines yourself, move %s out of the state directory", cloud, filepath.Join(dir.Path(), "pulumi")))
+	return remedy.With(remedy.Refuse("%s: spec.provider is %s, but the state has the cluster's machines on %s, which this command would no longer manage", c.Path, c.Spec.Provider.Name(), cloud),
+		remedy.Do("restore spec.provider.%s", cloud).Then("to manage the machines yourself, move %s out of the state directory", filepath.Join(dir.Path(), "pulumi")))
 }
 
 // CheckFormat returns an error if the state belongs to a cluster that is too new for this clusterctl to change.

@@ -20,8 +20,8 @@ import (
 // where hosts may keep what they have.
 func textsOf(s *spec.Cluster, getenv func(string) string, keep bool, placeholders components.Texts) (components.Texts, error) {
 	if u := s.Spec.Etcd.BackupUpload; u != nil && u.AccessKeyID != "" && u.AccessKeyID == getenv("AWS_ACCESS_KEY_ID") {
-		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts; %s",
-			s.Origin("spec.etcd.backupUpload.accessKeyID"), remedy.Text("create a separate key for uploads"))
+		return nil, remedy.With(remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts",
+			s.Origin("spec.etcd.backupUpload.accessKeyID")), remedy.Do("create a separate key for uploads"))
 	}
 	out := components.Texts{}
 	for e, field := range s.NeededTexts() {
@@ -52,7 +52,7 @@ func serves(field string, text []byte) error {
 	switch field[strings.LastIndex(field, ".")+1:] {
 	case "caPath", "imageProxyCAPath", "certificateAuthorityPath", "caFile":
 		if _, err := cert.ParseCertsPEM(text); err != nil {
-			return remedy.With(errors.New("there is no certificate in the file"), "specify a PEM file with the CA certificate")
+			return remedy.With(errors.New("there is no certificate in the file"), remedy.Do("specify a PEM file with the CA certificate"))
 		}
 	case "auditPolicyPath":
 		return kubernetes.CheckAuditPolicy(text)
@@ -63,15 +63,15 @@ func serves(field string, text []byte) error {
 	case "configPath":
 		config, err := clientcmd.Load(text)
 		if err != nil {
-			return remedy.With(fmt.Errorf("not a valid kubeconfig: %w", err), "provide a kubeconfig that points to the webhook")
+			return remedy.With(fmt.Errorf("not a valid kubeconfig: %w", err), remedy.Do("provide a kubeconfig that points to the webhook"))
 		}
 		used := config.Contexts[config.CurrentContext]
 		if used == nil || config.Clusters[used.Cluster] == nil {
-			return remedy.With(errors.New("the kubeconfig has no current context with a valid cluster"), "set current-context to a context that references a cluster")
+			return remedy.With(errors.New("the kubeconfig has no current context with a valid cluster"), remedy.Do("set current-context to a context that references a cluster"))
 		}
 		user := config.AuthInfos[used.AuthInfo]
 		if config.Clusters[used.Cluster].CertificateAuthority != "" || user != nil && user.ClientCertificate+user.ClientKey+user.TokenFile != "" {
-			return remedy.With(errors.New("the kubeconfig references local files that do not exist on the hosts"), "use a copy with the files embedded: kubectl config view --flatten --kubeconfig FILE > COPY")
+			return remedy.With(errors.New("the kubeconfig references local files that do not exist on the hosts"), remedy.Do("use a copy with the files embedded").RunScript("kubectl config view --flatten --kubeconfig FILE > COPY"))
 		}
 	}
 	return nil
@@ -83,7 +83,7 @@ func TextOf(s *spec.Cluster, e spec.Elsewhere, getenv func(string) string) ([]by
 		if text := getenv(e.Variable); text != "" {
 			return []byte(text), nil
 		}
-		return nil, remedy.With(fmt.Errorf("environment variable %s is not set", e.Variable), "export %s", e.Variable)
+		return nil, remedy.With(fmt.Errorf("environment variable %s is not set", e.Variable), remedy.Do("export %s", e.Variable))
 	}
 	text, err := s.ReadNamed(e.Path)
 	if err != nil {

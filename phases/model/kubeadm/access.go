@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/components/kubernetes"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -34,7 +35,7 @@ func (t *translation) authentication(p *pod) {
 		delete(p.flags, "authentication-token-webhook-version")
 	}
 	if n := t.cluster.BootstrapTokens; n > 0 {
-		t.warn(nil, "add future nodes to the spec instead", "bootstrap tokens (%d) stop working, and with them \"kubeadm join\"", n)
+		t.warn(nil, remedy.Do("add future nodes to the spec instead"), "bootstrap tokens (%d) stop working, and with them \"kubeadm join\"", n)
 	}
 }
 
@@ -114,7 +115,7 @@ func (t *translation) webhookConfig(p *pod, flag string) []byte {
 	}
 	for _, user := range config.AuthInfos {
 		if file := beside(name, user.ClientCertificate); !Expiration(p.file(file)).IsZero() {
-			t.warn(nil, "replace the copy before it expires", "the spec has a copy of %s for --%s, which nothing renews; it expires on %s", p.onHost(file), flag, Expiration(p.file(file)).Format(time.DateOnly))
+			t.warn(nil, remedy.Do("replace the copy before it expires"), "the spec has a copy of %s for --%s, which nothing renews; it expires on %s", p.onHost(file), flag, Expiration(p.file(file)).Format(time.DateOnly))
 		}
 		embed(&user.ClientCertificate, &user.ClientCertificateData)
 		embed(&user.ClientKey, &user.ClientKeyData)
@@ -187,13 +188,13 @@ func (t *translation) podSecurity(raw []byte) error {
 	k.PodSecurity = cmp.Or(config.Defaults.Enforce, "privileged")
 	k.PodSecurityExemptions = spec.PodSecurityExemptions{Namespaces: exempt.Namespaces, Usernames: exempt.Usernames, RuntimeClasses: exempt.RuntimeClasses}
 	if k.PodSecurity != "privileged" && !slices.Contains(exempt.Namespaces, metav1.NamespaceSystem) {
-		t.warn(nil, "", "Pod Security will exempt the namespace %s", metav1.NamespaceSystem)
+		t.warn(nil, nil, "Pod Security will exempt the namespace %s", metav1.NamespaceSystem)
 	}
 	if d := config.Defaults; cmp.Or(d.Audit, "restricted") != "restricted" || cmp.Or(d.Warn, "restricted") != "restricted" {
-		t.warn(nil, "", "Pod Security will audit and warn at the level restricted instead of %s and %s", cmp.Or(d.Audit, "privileged"), cmp.Or(d.Warn, "privileged"))
+		t.warn(nil, nil, "Pod Security will audit and warn at the level restricted instead of %s and %s", cmp.Or(d.Audit, "privileged"), cmp.Or(d.Warn, "privileged"))
 	}
 	if pinned := cmp.Or(config.Defaults.EnforceVersion, "latest"); pinned != "latest" {
-		t.warn(nil, "to keep the version, label the namespaces with pod-security.kubernetes.io/enforce-version", "Pod Security will enforce the latest standard instead of %s", pinned)
+		t.warn(nil, remedy.Do("to keep the version, label the namespaces with pod-security.kubernetes.io/enforce-version"), "Pod Security will enforce the latest standard instead of %s", pinned)
 	}
 	return nil
 }

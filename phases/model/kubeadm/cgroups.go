@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"clusterctl/provision/remedy"
 )
 
 const (
@@ -41,8 +43,8 @@ func (m *Machine) cgroupDrivers(declared string) []string {
 func (t *translation) checkCgroupDriver(m *Machine, declared string) {
 	switch drivers := m.cgroupDrivers(declared); {
 	case m.cgroupV2() && slices.Contains(drivers, cgroupfs):
-		t.block(m, "migrate the kubelet and containerd to the systemd cgroup driver first", "the node uses the %s driver on cgroup v2", cgroupfs)
+		t.block(m, remedy.Do("migrate the kubelet and containerd to the systemd cgroup driver first"), "the node uses the %s driver on cgroup v2", cgroupfs)
 	case !m.cgroupV2() && slices.Contains(drivers, systemd):
-		t.block(m, "boot the host with cgroup v2 first", "the node uses the %s driver on cgroup v1", systemd)
+		t.block(m, remedy.Do("boot the host with cgroup v2 first"), "the node uses the %s driver on cgroup v1", systemd)
 	}
 }

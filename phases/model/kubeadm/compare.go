@@ -51,7 +51,7 @@ func (r Result) Compare(c *spec.Cluster, hosts inventory.Inventory, texts compon
 	return t.Findings
 }
 
-const contradicts remedy.Text = "make the spec match the running cluster; you can change it after the adoption is finalized"
+var contradicts = remedy.Do("make the spec match the running cluster").Then("you can change it after the adoption is finalized")
 
 func orUnset(value string) string { return cmp.Or(value, "unset") }
 
@@ -77,7 +77,7 @@ func specInventory(c *spec.Cluster) inventory.Inventory {
 	return inv
 }
 
-const intended remedy.Text = "if that is not intended, restore the setting that \"spec import\" writes"
+var intended = remedy.Do("if that is not intended, restore the setting that \"spec import\" writes")
 
 // behavior returns the cluster-wide settings that end up in files or objects instead of flags. A file counts by its content.
 func behavior(c *spec.Cluster, read func(path string) []byte) map[string]string {

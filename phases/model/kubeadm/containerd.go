@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/containerd"
+	"clusterctl/provision/remedy"
 )
 
 // The CRI plugin of containerd 1.x, and the two that replace it in 2.x.
@@ -65,19 +66,19 @@ func (t *translation) checkContainerdRead(m *Machine) {
 	switch runtime := m.Node.Status.NodeInfo.ContainerRuntimeVersion; {
 	case len(tomlSettings(m.Files["containerd"])) > 0, runtime != "" && !strings.HasPrefix(runtime, "containerd"):
 	case m.Files["containerd-error"] != nil:
-		t.block(m, "correct the error, so that \"containerd config dump\" succeeds", "cannot read containerd's configuration: %s", strings.TrimSpace(m.text("containerd-error")))
+		t.block(m, remedy.Do("correct the error, so that \"containerd config dump\" succeeds"), "cannot read containerd's configuration: %s", strings.TrimSpace(m.text("containerd-error")))
 	default:
-		t.block(m, "run containerd as the systemd unit containerd.service", "cannot read containerd's configuration")
+		t.block(m, remedy.Do("run containerd as the systemd unit containerd.service"), "cannot read containerd's configuration")
 	}
 }
 
 // containerd returns a drop-in with the host's CRI settings. The comparison reports the settings that it omits.
 func (t *translation) containerd(m *Machine) (dropIn string) {
 	if m.runs("docker") {
-		t.warn(m, "check that Docker supports containerd 2, or remove Docker", "Docker uses the containerd that finalizing the adoption replaces")
+		t.warn(m, remedy.Do("check that Docker supports containerd 2, or remove Docker"), "Docker uses the containerd that finalizing the adoption replaces")
 	}
 	if names := slices.Sorted(maps.Keys(m.registryDirs(containerd.RegistriesDir))); len(names) > 0 {
-		t.warn(m, "to give new hosts these settings, add them to spec.registries", "the registry settings in %s stay on the host, but the spec does not have them: %s", containerd.RegistriesDir, strings.Join(names, ", "))
+		t.warn(m, remedy.Do("to give new hosts these settings, add them to spec.registries"), "the registry settings in %s stay on the host, but the spec does not have them: %s", containerd.RegistriesDir, strings.Join(names, ", "))
 	}
 	t.checkContainerdRead(m)
 	carried, settings := map[string]any{}, m.customContainerd()
@@ -98,7 +99,7 @@ func (t *translation) containerd(m *Machine) (dropIn string) {
 		switch {
 		case key.isMirror(), is("*.cni.bin_dir*"), slices.ContainsFunc(harmless(), difference{key: "containerd " + name, from: text}.matches):
 		case is("plugins.images.registry.*"): // The value may be a password.
-			t.block(m, "move the registry's settings into a hosts.toml below /etc/containerd/certs.d, or its credentials into image pull Secrets",
+			t.block(m, remedy.Do("move the registry's settings into a hosts.toml below /etc/containerd/certs.d, or its credentials into image pull Secrets"),
 				"containerd 2 does not support %s together with clusterctl's registry directory", name)
 		case is("root", "state", "grpc.address", "plugins.images.snapshotter"):
 			t.block(m, containerdDirectories, "containerd runs with %s = %q, which clusterctl cannot keep", name, text)

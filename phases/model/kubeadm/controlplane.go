@@ -25,7 +25,7 @@ func (t *translation) controlPlane(m *Machine) {
 	for _, name := range adoption.StaticPods() {
 		p := m.pod(name)
 		if pods[name] = p; p.err != nil || len(p.flags) == 0 && name != etcd {
-			t.block(m, "regenerate the manifest with \"kubeadm init phase\"", "%s is missing or is not a valid pod manifest", adoption.Manifest(name))
+			t.block(m, remedy.Do("regenerate the manifest with \"kubeadm init phase\""), "%s is missing or is not a valid pod manifest", adoption.Manifest(name))
 		}
 	}
 	k := &t.out.Kubernetes
@@ -47,7 +47,7 @@ func pkiFile(name string) []string { return []string{components.PKIDir + "/" + n
 func (t *translation) apiServer(p *pod) {
 	k, f := &t.out.Kubernetes, p.flags
 	if advertised := f.take("advertise-address"); advertised != p.machine.address() {
-		t.block(p.machine, "start the kubelet with --node-ip set to the API server's address",
+		t.block(p.machine, remedy.Do("start the kubelet with --node-ip set to the API server's address"),
 			"the API server advertises %s, but the node's InternalIP is %s", advertised, p.machine.address())
 	}
 	t.out.Network.ServiceCIDR = f.take("service-cluster-ip-range")
@@ -91,7 +91,7 @@ func (t *translation) configFile(p *pod, flag string) []byte {
 	name := p.flags.take(flag)
 	content := p.file(name)
 	if name != "" && len(content) == 0 {
-		t.block(p.machine, "keep the file in a hostPath volume of the pod", "cannot read %s, which --%s of %s names", name, flag, p.name)
+		t.block(p.machine, remedy.Do("keep the file in a hostPath volume of the pod"), "cannot read %s, which --%s of %s names", name, flag, p.name)
 	}
 	return content
 }
@@ -99,7 +99,7 @@ func (t *translation) configFile(p *pod, flag string) []byte {
 // unsupported reports a configuration file that the spec cannot reference.
 func (t *translation) unsupported(p *pod, flag string, err error) {
 	if err != nil {
-		t.block(p.machine, remedy.Textf("change the file, or remove the flag from %s until the adoption is finalized", adoption.Manifest(p.name)),
+		t.block(p.machine, remedy.Do("change the file, or remove the flag from %s until the adoption is finalized", adoption.Manifest(p.name)),
 			"the file of --%s is not supported: %v", flag, err)
 	}
 }
@@ -121,7 +121,7 @@ func (t *translation) audit(p *pod) {
 	}
 	for _, d := range p.machine.directories() {
 		if d.Path == path.Dir(auditLog) && (d.Mode != "700" || d.Owner != "0:0") {
-			t.warn(p.machine, "run your log collector as root", "%s becomes readable only by root", d.Path)
+			t.warn(p.machine, remedy.Do("run your log collector as root"), "%s becomes readable only by root", d.Path)
 		}
 	}
 	if config := t.webhookConfig(p, "audit-webhook-config-file"); config != nil {
@@ -135,7 +135,7 @@ func (t *translation) stackedEtcd(p, api *pod) {
 	client, peer := at(m.address(), components.EtcdClientPort), at(m.address(), components.EtcdPeerPort)
 	loopbacks := []string{at("127.0.0.1", components.EtcdClientPort), at("::1", components.EtcdClientPort)}
 	if name := f.take("name"); name != m.Node.Name {
-		t.block(m, remedy.Textf("save an etcd snapshot, then set --name=%s in %s; the member keeps its ID and data", m.Node.Name, adoption.Manifest(etcd)),
+		t.block(m, remedy.Do("save an etcd snapshot, then set --name=%s in %s", m.Node.Name, adoption.Manifest(etcd)).Then("the member keeps its ID and data"),
 			"the etcd member is named %s instead of after its node", name)
 	}
 	t.checkEtcdDir(p)
@@ -179,7 +179,7 @@ func (t *translation) externalEtcd(api *pod) {
 		return err == nil && slices.Contains([]string{"127.0.0.1", "localhost", "::1", api.machine.address()}, u.Hostname())
 	})
 	if onControlPlane {
-		t.block(api.machine, "move etcd to hosts outside the cluster, or into kubeadm's static pods", "etcd runs on this control-plane host, but not as kubeadm's static pod")
+		t.block(api.machine, remedy.Do("move etcd to hosts outside the cluster, or into kubeadm's static pods"), "etcd runs on this control-plane host, but not as kubeadm's static pod")
 	}
 	t.out.Etcd.External = &spec.ExternalEtcd{
 		Endpoints: endpoints, Prefix: cmp.Or(api.flags.take("etcd-prefix"), "/registry"),

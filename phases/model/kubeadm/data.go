@@ -34,19 +34,19 @@ func (t *translation) checkEtcdDir(p *pod) {
 	p.used[components.EtcdDataDir] = true // A pod can keep kubeadm's mount after its data has moved.
 	switch {
 	case dir == "":
-		t.block(m, remedy.Textf("save an etcd snapshot, restore it into a hostPath volume at %s, and set --data-dir to that directory", components.EtcdDataDir),
+		t.block(m, remedy.Do("save an etcd snapshot, restore it into a hostPath volume at %s, and set --data-dir to that directory", components.EtcdDataDir),
 			"etcd does not keep its data in a hostPath volume")
 	case !m.sameDir(dir, components.EtcdDataDir):
-		link := remedy.Command{"ln", "-sT", dir, components.EtcdDataDir}.Text()
+		link := remedy.Command{"ln", "-sT", dir, components.EtcdDataDir}
 		if m.Files["inode "+components.EtcdDataDir] != nil {
-			link = remedy.Command{"mv", "-T", components.EtcdDataDir, components.EtcdDataDir + ".unused"}.Text() + " && " + link
+			link = remedy.Script("mv -T %[1]s %[2]s && ln -sT %[3]s %[1]s", components.EtcdDataDir, components.EtcdDataDir+".unused", dir)
 		}
 		if strings.HasPrefix(dir, components.EtcdDataDir+"/") {
-			t.block(m, remedy.Textf("save an etcd snapshot, stop the etcd pod, move its directory \"member\" into %[1]s, and set --data-dir=%[1]s", components.EtcdDataDir),
+			t.block(m, remedy.Do("save an etcd snapshot, stop the etcd pod, move its directory \"member\" into %s, and set --data-dir=%s", components.EtcdDataDir, components.EtcdDataDir),
 				"etcd keeps its data in %s, but clusterctl uses %s", dir, components.EtcdDataDir)
 			break
 		}
-		t.block(m, remedy.Textf("save an etcd snapshot, then link the directory on the host, while etcd keeps running: %s", link),
+		t.block(m, remedy.Do("save an etcd snapshot, then link the directory on the host, while etcd keeps running").Run(link...),
 			"etcd keeps its data in %s, but clusterctl uses %s", dir, components.EtcdDataDir)
 	}
 	t.checkPruned(m, etcdcomponent.BackupDir)
@@ -61,14 +61,14 @@ func (m *Machine) customKubeletDir() string {
 }
 
 // relocation returns the remedy for a flag that locates data, or "" for any other flag.
-func relocation(component, flag string) remedy.Text {
+func relocation(component, flag string) remedy.Steps {
 	switch component + " " + flag {
 	case etcd + " wal-dir":
-		return remedy.Textf("save an etcd snapshot, stop the etcd pod, move the directory to %s/wal, and remove the flag from %s", components.EtcdMemberDir, adoption.Manifest(etcd))
+		return remedy.Do("save an etcd snapshot, stop the etcd pod, move the directory to %s/wal, and remove the flag from %s", components.EtcdMemberDir, adoption.Manifest(etcd))
 	case apiServer + " etcd-prefix", apiServer + " etcd-servers-overrides":
-		return "keep the flag, because the API server finds its data through it; create a new cluster and migrate the workloads to it"
+		return remedy.Do("keep the flag, because the API server finds its data through it").Then("create a new cluster and migrate the workloads to it")
 	}
-	return ""
+	return nil
 }
 
 // checkPruned refuses files in a directory that clusterctl's retention would take for its own.
@@ -80,6 +80,6 @@ func (t *translation) checkPruned(m *Machine, dir string) {
 		}
 	}
 	if len(names) > 0 {
-		t.block(m, "move these files to another directory", "clusterctl would delete files in %s when they are old, because its own have such names: %s", dir, prose.Few(names))
+		t.block(m, remedy.Do("move these files to another directory"), "clusterctl would delete files in %s when they are old, because its own have such names: %s", dir, prose.Few(names))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -39,6 +40,6 @@ func (t *translation) nameServers(m *Machine, list string) {
 		dns.NameServers = strings.Split(list, ",")
 	}
 	if want := cmp.Or(strings.Join(dns.NameServers, ","), address); list != want {
-		t.block(m, "configure the same name servers for all kubelets", "the kubelet gives pods the name servers %s, but the spec has %s for all nodes", cmp.Or(list, "of the host"), want)
+		t.block(m, remedy.Do("configure the same name servers for all kubelets"), "the kubelet gives pods the name servers %s, but the spec has %s for all nodes", cmp.Or(list, "of the host"), want)
 	}
 }

@@ -40,12 +40,12 @@ func (t *translation) certificates() {
 		err = fmt.Errorf("%s has several keys", components.ServicePubPath)
 	}
 	if err != nil {
-		t.block(first, "leave exactly one key pair in sa.key and sa.pub", "cannot import the service account key: %v", err)
+		t.block(first, remedy.Do("leave exactly one key pair in sa.key and sa.pub"), "cannot import the service account key: %v", err)
 	}
 	for _, m := range t.controlPlanes() {
 		for _, file := range shared {
 			if !bytes.Equal(bytes.TrimSpace(m.Files[file]), bytes.TrimSpace(first.Files[file])) {
-				t.block(m, "finish the key rotation, so that all control-plane hosts have the same files", "%s differs from that on %s", file, first.Node.Name)
+				t.block(m, remedy.Do("finish the key rotation, so that all control-plane hosts have the same files"), "%s differs from that on %s", file, first.Node.Name)
 			}
 		}
 	}
@@ -58,7 +58,7 @@ func (t *translation) certificates() {
 func (t *translation) authority(m *Machine, name pki.Authority, base string) {
 	certPEM, keyPEM := m.Files[base+".crt"], m.Files[base+".key"]
 	if keyPEM == nil {
-		t.block(m, "copy the key to that path on the control-plane hosts", "the key of the %s is missing: %s.key", name.Title(), base)
+		t.block(m, remedy.Do("copy the key to that path on the control-plane hosts"), "the key of the %s is missing: %s.key", name.Title(), base)
 		return
 	}
 	ca, err := pki.OwnCA(name, certPEM, keyPEM, t.Now)
@@ -72,11 +72,11 @@ func (t *translation) authority(m *Machine, name pki.Authority, base string) {
 		err = ca.Apart(t.Import.Keys.Authorities...)
 	}
 	if err != nil {
-		t.block(m, "replace the CA with kubeadm first, and leave only the new one in the file", "cannot import %s.crt: %v", base, err)
+		t.block(m, remedy.Do("replace the CA with kubeadm first, and leave only the new one in the file"), "cannot import %s.crt: %v", base, err)
 		return
 	}
 	if len(chain) > 1 {
-		t.warn(nil, "reissue such certificates with the CA itself", "certificates that a CA above the %s has signed will no longer authenticate clients", name.Title())
+		t.warn(nil, remedy.Do("reissue such certificates with the CA itself"), "certificates that a CA above the %s has signed will no longer authenticate clients", name.Title())
 	}
 	t.Import.Keys.Authorities = append(t.Import.Keys.Authorities, ca)
 }
@@ -130,7 +130,7 @@ func (t *translation) expiry(m *Machine) {
 	certs, _ := certutil.ParseCertsPEM(admin.ClientCertificateData)
 	for _, pod := range m.ownStaticPods() {
 		if len(certs) > 0 && bytes.Contains(m.Files[pod], []byte("admin.conf")) {
-			t.warn(m, "after the adoption is finalized, give the pod other credentials; for kube-vip, use spec.controlPlane.virtualIP instead",
+			t.warn(m, remedy.Do("after the adoption is finalized, give the pod other credentials").Then("for kube-vip, use spec.controlPlane.virtualIP instead"),
 				"%s uses kubeadm's admin kubeconfig, which expires on %s and will not be renewed", pod, certs[0].NotAfter.Format(time.DateOnly))
 		}
 	}
@@ -149,7 +149,7 @@ func (t *translation) encryption(p *pod) {
 		err = t.encryptionProviders(p, config)
 	}
 	if err != nil {
-		t.block(p.machine, remedy.Text("re-encrypt so that only Secrets are encrypted, with KMS v2 or with 32-byte secretbox or aescbc keys; see docs/guides/kubeadm.md"),
+		t.block(p.machine, remedy.Do("re-encrypt so that only Secrets are encrypted, with KMS v2 or with 32-byte secretbox or aescbc keys").Then("see docs/guides/kubeadm.md"),
 			"cannot import the encryption configuration: %v", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/containerd"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -51,7 +52,7 @@ func (t *translation) clusterDomain() string {
 func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, labels string) {
 	config, args = m.kubeletConfig(), m.kubeletFlags()
 	if config == nil {
-		t.block(m, "regenerate the file with \"kubeadm upgrade node phase kubelet-config\"", "cannot read the kubelet's configuration %s", cmp.Or(args["config"], kubeletConfigPath))
+		t.block(m, remedy.Do("regenerate the file with \"kubeadm upgrade node phase kubelet-config\""), "cannot read the kubelet's configuration %s", cmp.Or(args["config"], kubeletConfigPath))
 		return nil, nil, ""
 	}
 	t.useLiveKubelet(m, config, args)
@@ -60,7 +61,7 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 		return cmp.Or(args.take(flag), scalar(config[field]), fallback)
 	}
 	if endpoint := setting("containerRuntimeEndpoint", "container-runtime-endpoint", containerd.SocketPath); !strings.HasSuffix(endpoint, containerd.SocketPath) {
-		t.block(m, "migrate the node to containerd first", "the container runtime is %s (%s), but clusterctl runs only containerd", runtimeName(endpoint), endpoint)
+		t.block(m, remedy.Do("migrate the node to containerd first"), "the container runtime is %s (%s), but clusterctl runs only containerd", runtimeName(endpoint), endpoint)
 	}
 	t.checkCgroupDriver(m, setting("cgroupDriver", "cgroup-driver", cgroupfs))
 	if setting("failSwapOn", "fail-swap-on", "true") == "false" {
@@ -121,7 +122,7 @@ func takeResolver(config map[string]any, args flags) (file string, custom bool) 
 func (t *translation) useLiveKubelet(m *Machine, config map[string]any, args flags) {
 	live := m.liveKubeletConfig()
 	if live == nil && t.cluster.APIError == nil {
-		t.warn(m, "", "the kubelet does not report its configuration through the API, so only its files were compared")
+		t.warn(m, nil, "the kubelet does not report its configuration through the API, so only its files were compared")
 	}
 	for flag := range args {
 		if field := m.liveField(flag); live[field] != nil {
@@ -131,7 +132,7 @@ func (t *translation) useLiveKubelet(m *Machine, config map[string]any, args fla
 	}
 	for _, unit := range []string{"containerd", "kubelet"} {
 		if file := m.text(unit + "-modified"); file != "" {
-			t.warn(m, "restart the service to apply the file, then import the cluster again", "%s was modified after %s started, so the spec may have settings that are not in effect", file, unit)
+			t.warn(m, remedy.Do("restart the service to apply the file, then import the cluster again"), "%s was modified after %s started, so the spec may have settings that are not in effect", file, unit)
 		}
 	}
 }
@@ -163,7 +164,7 @@ func (t *translation) refuseOwnedKubeletSettings(m *Machine, config map[string]a
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(left)) {
-		t.block(m, "restore kubeadm's default for this setting, and restart the kubelet", "the kubelet runs with %s: %s, which the spec cannot express", name, left[name])
+		t.block(m, remedy.Do("restore kubeadm's default for this setting, and restart the kubelet"), "the kubelet runs with %s: %s, which the spec cannot express", name, left[name])
 	}
 }
 

@@ -144,7 +144,7 @@ func (t *translation) carry(p *pod) map[string]string {
 	for _, name := range slices.Sorted(maps.Keys(p.flags)) {
 		value := p.flags[name]
 		if spec.OwnsArg(p.name, name) {
-			t.block(p.machine, cmp.Or(relocation(p.name, name), remedy.Textf("restore kubeadm's default for the flag in %s on every control-plane host", manifest)),
+			t.block(p.machine, relocation(p.name, name).Or(remedy.Do("restore kubeadm's default for the flag in %s on every control-plane host", manifest)),
 				"%s runs with --%s=%s, which the spec cannot express", p.name, name, cmp.Or(p.writtenFlags[name], p.flags.take(name)))
 		} else {
 			p.flags[name] = t.toHost(p, value)
@@ -152,7 +152,7 @@ func (t *translation) carry(p *pod) map[string]string {
 	}
 	for _, at := range slices.Sorted(maps.Keys(p.mounts)) {
 		if stock := slices.Contains(stockMounts(), p.machine.canonical(at)); stock && p.mounts[at] != p.machine.canonical(at) || !stock && !p.used[at] {
-			t.block(p.machine, remedy.Textf("remove the volume from %s, because the component will run on the host", manifest),
+			t.block(p.machine, remedy.Do("remove the volume from %s, because the component will run on the host", manifest),
 				"%s mounts %s at %s, and clusterctl cannot tell what depends on it", p.name, cmp.Or(p.writtenMounts[at], "a volume"), at)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"clusterctl/components/adoption"
 	"clusterctl/phases/model/fileuse"
 	"clusterctl/phases/storage/state"
+	"clusterctl/provision/remedy"
 )
 
 // inputs returns the host paths of the files that a pod's flags name, and of those that these files name.
@@ -55,7 +56,7 @@ func (t *translation) toHost(p *pod, setting string) string {
 		for _, named := range p.namedBy(file) {
 			want := p.onHost(named)
 			if want != "" && !slices.ContainsFunc(onHost, func(got string) bool { return p.machine.canonical(got) == want }) {
-				t.block(p.machine, "mount the volume at its path on the host, and use that path in the file",
+				t.block(p.machine, remedy.Do("mount the volume at its path on the host, and use that path in the file"),
 					"%s refers to %s, but %s will run on the host, where that is %s", p.onHost(file), named, p.name, want)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/components"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -41,7 +42,7 @@ func (c *Cluster) nodeRanges() (out []netip.Prefix) {
 }
 
 func (t *translation) guessPodCIDR() {
-	const do = "set spec.network.podCIDR to the address pool of your CNI"
+	var do = remedy.Do("set spec.network.podCIDR to the address pool of your CNI")
 	n, ips := &t.out.Network, slices.Clone(t.cluster.PodIPs)
 	for _, r := range t.cluster.nodeRanges() {
 		ips = append(ips, r.Addr().String())
@@ -58,7 +59,7 @@ func (t *translation) guessPodCIDR() {
 func (t *translation) checkNodeRanges(n spec.Network) {
 	for _, r := range t.cluster.nodeRanges() {
 		if !slices.ContainsFunc(n.PodCIDRs(), func(pods netip.Prefix) bool { return pods.Contains(r.Addr()) && pods.Bits() <= r.Bits() }) {
-			t.block(nil, "set spec.network.podCIDR to a range that covers all Nodes", "a Node has the pod CIDR %s, which is outside spec.network.podCIDR %s", r, n.PodCIDR)
+			t.block(nil, remedy.Do("set spec.network.podCIDR to a range that covers all Nodes"), "a Node has the pod CIDR %s, which is outside spec.network.podCIDR %s", r, n.PodCIDR)
 		}
 	}
 }
@@ -68,7 +69,7 @@ func (t *translation) checkHostsInServiceRange() {
 	for _, m := range t.cluster.Machines {
 		address, _ := netip.ParseAddr(m.address())
 		if slices.ContainsFunc(t.out.Network.ServiceCIDRs(), func(r netip.Prefix) bool { return r.Contains(address) }) {
-			t.warn(m, "if a Service gets the address of a host, recreate the Service", "the host's address is inside the Service range %s", t.out.Network.ServiceCIDR)
+			t.warn(m, remedy.Do("if a Service gets the address of a host, recreate the Service"), "the host's address is inside the Service range %s", t.out.Network.ServiceCIDR)
 		}
 	}
 }
@@ -89,7 +90,7 @@ func (t *translation) cniDaemonSet() string {
 		return found[0]
 	}
 	if t.cluster.APIError == nil {
-		t.warn(nil, "set spec.network.daemonSet, so that rollouts wait for the CNI on each node", "cannot tell which DaemonSet is the CNI")
+		t.warn(nil, remedy.Do("set spec.network.daemonSet, so that rollouts wait for the CNI on each node"), "cannot tell which DaemonSet is the CNI")
 	}
 	return ""
 }
@@ -137,11 +138,11 @@ func (t *translation) kubeProxy() {
 		return
 	}
 	if d.Spec.Template.Spec.Affinity != nil || int(d.Status.DesiredNumberScheduled) != len(t.cluster.Machines) {
-		t.block(nil, "let the DaemonSet select every node, without an affinity", "DaemonSet kube-system/kube-proxy has an affinity or runs on only some nodes")
+		t.block(nil, remedy.Do("let the DaemonSet select every node, without an affinity"), "DaemonSet kube-system/kube-proxy has an affinity or runs on only some nodes")
 	}
 	var config map[string]any
 	if err := yaml.Unmarshal([]byte(t.cluster.ProxyConfig), &config); err != nil || config == nil {
-		t.block(nil, "regenerate the ConfigMap with \"kubeadm init phase addon kube-proxy\"", "ConfigMap kube-system/kube-proxy has no valid config.conf")
+		t.block(nil, remedy.Do("regenerate the ConfigMap with \"kubeadm init phase addon kube-proxy\""), "ConfigMap kube-system/kube-proxy has no valid config.conf")
 	}
 	gates, _ := config["featureGates"].(map[string]any)
 	delete(config, "featureGates")

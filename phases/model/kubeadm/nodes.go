@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/components/adoption"
 	"clusterctl/components/containerd"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -76,7 +77,7 @@ func (t *translation) nodes() {
 			continue
 		}
 		for _, name := range differences(flatten(planes.profile), flatten(p)) {
-			t.block(m, "give all control-plane hosts the same kubelet settings and containerd settings", "this host and %s differ in %s", first.Node.Name, name)
+			t.block(m, remedy.Do("give all control-plane hosts the same kubelet settings and containerd settings"), "this host and %s differ in %s", first.Node.Name, name)
 		}
 	}
 	t.out.Kubernetes.KubeletConfig = extractCommon(append([]*pool{&planes}, workers...))
@@ -95,7 +96,7 @@ func (t *translation) nodes() {
 		t.out.Workers = append(t.out.Workers, spec.WorkerPool{Name: name, Hosts: w.hosts, Labels: labels, Taints: w.Taints, KubeletConfig: w.Kubelet, Host: t.hostConfig(name, w.profile)})
 	}
 	if t.externalCloud {
-		t.warn(nil, "add the controller to spec.addons, and name it in spec.provider.ssh.cloudController.addon", "the kubelets use an external cloud controller manager, which the spec must name")
+		t.warn(nil, remedy.Do("add the controller to spec.addons, and name it in spec.provider.ssh.cloudController.addon"), "the kubelets use an external cloud controller manager, which the spec must name")
 	}
 }
 
@@ -117,7 +118,7 @@ func (t *translation) checkControlPlaneTaints(m *Machine, taints []spec.Taint) {
 		}
 	}
 	if len(names) > 0 {
-		t.warn(m, "add the taints again after you replace the host", "the node keeps taints that the spec does not have, so a replacement would lack them: %s", strings.Join(names, ", "))
+		t.warn(m, remedy.Do("add the taints again after you replace the host"), "the node keeps taints that the spec does not have, so a replacement would lack them: %s", strings.Join(names, ", "))
 	}
 }
 
@@ -145,7 +146,7 @@ func (t *translation) node(m *Machine) (p profile, h spec.Host) {
 		t.out.Kubernetes.KubeletArgs, t.out.Registries = args, m.mirrors()
 	}
 	for _, name := range differences(t.out.Kubernetes.KubeletArgs, args) {
-		t.block(m, "move the setting from the flag into the kubelet's configuration file, which may differ between pools", "the kubelet's --%s differs from that on %s", name, first.Node.Name)
+		t.block(m, remedy.Do("move the setting from the flag into the kubelet's configuration file, which may differ between pools"), "the kubelet's --%s differs from that on %s", name, first.Node.Name)
 	}
 	if m.runs("firewalld") {
 		t.out.Host.Firewalld = "ignore"
@@ -190,7 +191,7 @@ func (t *translation) checkOtherLabels(m *Machine, carried map[string]string) {
 		return inSpec || key == m.role() || automaticLabel.MatchString(key)
 	})
 	if len(keys) > 0 {
-		t.warn(m, "unless a controller maintains them, add them to the labels of the pool or host",
+		t.warn(m, remedy.Do("unless a controller maintains them, add them to the labels of the pool or host"),
 			"the node keeps labels that the spec does not have, so new hosts will lack them: %s", strings.Join(keys, ", "))
 	}
 }
@@ -234,14 +235,14 @@ func (m *Machine) ownStaticPods() (paths []string) {
 func (t *translation) staticPods(m *Machine) map[string]string {
 	out := map[string]string{}
 	if files := m.ownStaticPods(); len(files) > 0 && m.staticPodPath() == "" {
-		t.block(m, "move these files to another directory", "the kubelet has no staticPodPath, so the adoption would start pods that do not run now: %s", strings.Join(files, ", "))
+		t.block(m, remedy.Do("move these files to another directory"), "the kubelet has no staticPodPath, so the adoption would start pods that do not run now: %s", strings.Join(files, ", "))
 		return out
 	}
 	for _, file := range m.ownStaticPods() {
 		copied := slices.ContainsFunc(adoption.StaticPods(), func(name string) bool { return bytes.Contains(m.Files[file], []byte("component: "+name+"\n")) })
 		name, listable := staticPodName(file)
 		if _, twice := out[name]; copied || twice || !listable {
-			t.block(m, "move the file out of that directory; if it is a static pod of your own, give it the extension .yaml",
+			t.block(m, remedy.Do("move the file out of that directory").Then("if it is a static pod of your own, give it the extension .yaml"),
 				"the kubelet runs %s, which looks like a backup copy", file)
 			continue
 		}

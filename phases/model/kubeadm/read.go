@@ -133,11 +133,11 @@ func readOthers(ctx context.Context, m *Machine, api *kube.Client, open Open, pa
 func (m *Machine) recognize() error {
 	switch {
 	case m.has(components.StampDir):
-		return remedy.With(errors.New("clusterctl already manages this host"), "use the cluster's existing spec and state")
+		return remedy.With(errors.New("clusterctl already manages this host"), remedy.Do("use the cluster's existing spec and state"))
 	case m.has(components.KubernetesDir+"/ssl/ca.crt") && (m.has(components.KubernetesDir+"/kubelet.env") || m.has("/etc/etcd.env")):
-		return remedy.With(errors.New("the cluster was installed by Kubespray, whose layout cannot be adopted"), "create a new cluster and migrate the workloads to it")
+		return remedy.With(errors.New("the cluster was installed by Kubespray, whose layout cannot be adopted"), remedy.Do("create a new cluster and migrate the workloads to it"))
 	case !m.isControlPlane():
-		return remedy.With(fmt.Errorf("not a kubeadm control-plane host: %s does not exist", adoption.Manifest(apiServer)), "name a control-plane host of the kubeadm cluster")
+		return remedy.With(fmt.Errorf("not a kubeadm control-plane host: %s does not exist", adoption.Manifest(apiServer)), remedy.Do("name a control-plane host of the kubeadm cluster"))
 	}
 	return nil
 }

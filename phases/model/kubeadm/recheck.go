@@ -10,6 +10,7 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/prose"
+	"clusterctl/provision/remedy"
 )
 
 // Differences compares what each host runs with what it will run as a node of a spec. It reports every difference
@@ -60,7 +61,7 @@ func (r Result) Unplanned(nodes []components.Node, converted *Cluster) (out []fi
 			return planned[d.key] != d.from || !ownLabel && !readAgain.MatchString(d.key)
 		})
 		out = append(out, findings(now, changed, func(difference) verdict {
-			return verdict{finding.SeverityError, "%s has changed in a way that the plan did not name: %s", "if that is not intended, correct the spec and run \"up\", or roll the adoption back"}
+			return verdict{finding.SeverityError, "%s has changed in a way that the plan did not name: %s", remedy.Do("if that is not intended, correct the spec and run \"up\", or roll the adoption back")}
 		})...)
 	}
 	return out, nil
@@ -85,7 +86,7 @@ func (m *Machine) BeforeFinalizing(n components.Node, record state.Adoption) []f
 	running, planned := m.runningRuntime(), m.plannedRuntime(n)
 	t := &translation{}
 	if files := strings.TrimSpace(m.text("unknown-files")); files != "" {
-		t.block(m, "move these files to another directory", "finalizing would delete files that kubeadm did not create: %s", prose.Few(strings.Split(files, "\n")))
+		t.block(m, remedy.Do("move these files to another directory"), "finalizing would delete files that kubeadm did not create: %s", prose.Few(strings.Split(files, "\n")))
 	}
 	if record.Stage == state.Finalizing { // containerd may be clusterctl's, and some manifests may be deleted.
 		running, planned = running.of("static-pod"), planned.of("static-pod")
@@ -94,7 +95,7 @@ func (m *Machine) BeforeFinalizing(n components.Node, record state.Adoption) []f
 		t.checkContainerdRead(m)
 		t.checkCgroupDriver(m, "")
 		if pods := strings.Fields(m.text("split-pods")); len(pods) > 0 {
-			t.warn(m, "to choose the moment, recreate these pods before you finalize",
+			t.warn(m, remedy.Do("to choose the moment, recreate these pods before you finalize"),
 				"these pods restart with containerd, because their containers and sandboxes have separate shims: %s", prose.Few(pods))
 		}
 	}
@@ -106,9 +107,9 @@ func (m *Machine) BeforeFinalizing(n components.Node, record state.Adoption) []f
 		case recorded[d.key] != current[d.key] && v.severity == finding.SeverityError:
 			v.format = changedSinceImport
 		case recorded[d.key] != current[d.key]:
-			return verdict{finding.SeverityError, changedSinceImport, "make the same change in the spec, or undo it on the host"}
-		case v.remedy == staticPodCopy && d.to != "": // The spec has a newer manifest.
-			v.severity, v.remedy = finding.SeverityWarning, ""
+			return verdict{finding.SeverityError, changedSinceImport, remedy.Do("make the same change in the spec, or undo it on the host")}
+		case v.remedy.Equal(staticPodCopy) && d.to != "": // The spec has a newer manifest.
+			v.severity, v.remedy = finding.SeverityWarning, nil
 		}
 		return v
 	})...)

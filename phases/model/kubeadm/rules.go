@@ -87,7 +87,7 @@ var standard = sync.OnceValue(func() []pattern {
 type advice struct {
 	pattern
 	severity finding.Severity
-	remedy   remedy.Text
+	remedy   remedy.Steps
 }
 
 // advices adds remedies, and blocks the differences that would stop something. A difference without a row is still reported.
@@ -96,50 +96,50 @@ var advices = sync.OnceValue(func() []advice {
 	const components = `(etcd|kube-(apiserver|controller-manager|scheduler))`
 	return []advice{
 		{always(components + ` pod\.(metadata\.name|spec\.(sidecars|initContainers)|\w+\.securityContext\.runAsUser)`), blocks,
-			"restore the pod that kubeadm generates, and run any sidecar as a separate static pod"},
-		{always(`\S+ hostAlias .*`), blocks, "add the name to /etc/hosts on the host, because the component will run there"},
-		{always(`kube-apiserver --tls-sni-cert-key repeated`), blocks, "serve these names with one certificate, because the spec cannot repeat a flag"},
+			remedy.Do("restore the pod that kubeadm generates, and run any sidecar as a separate static pod")},
+		{always(`\S+ hostAlias .*`), blocks, remedy.Do("add the name to /etc/hosts on the host, because the component will run there")},
+		{always(`kube-apiserver --tls-sni-cert-key repeated`), blocks, remedy.Do("serve these names with one certificate, because the spec cannot repeat a flag")},
 		{always(`containerd --(root|state|address)`), blocks, containerdDirectories},
-		{when(`certificate apiserver .*`, anything, unset), blocks, "add the name to spec.controlPlane.certSANs"},
-		{when(`registry .*`, hiddenPrefix+anything, unset), blocks, "copy the registry's directory into /etc/containerd/certs.d, because containerd will read no other"},
-		{always(`kubelet --root-dir`), blocks, "set the host's kubeletDir in the spec to the directory that its kubelet uses"},
+		{when(`certificate apiserver .*`, anything, unset), blocks, remedy.Do("add the name to spec.controlPlane.certSANs")},
+		{when(`registry .*`, hiddenPrefix+anything, unset), blocks, remedy.Do("copy the registry's directory into /etc/containerd/certs.d, because containerd will read no other")},
+		{always(`kubelet --root-dir`), blocks, remedy.Do("set the host's kubeletDir in the spec to the directory that its kubelet uses")},
 		{when(`static-pod .*`, `.+`, anything), blocks, staticPodCopy},
 		{when(`node (label|taint) .*`, `.+`, anything), blocks, contradicts},
 
-		{always(`\S+ --\S+ repeated`), warns, "the last value applies; if the flag takes a list, join the values with commas"},
-		{always(components + ` variable .*`), warns, "to keep it, add a drop-in for the component's unit to spec.controlPlane.host.units"},
-		{always(`\S+\.service .*`), warns, "to keep it, add a drop-in for the unit to spec.host.units"},
-		{when(`containerd [^-].*`, anything, unset), warns, "to keep it, add it to spec.host.containerdDropIns"},
-		{always(`registry .*`), warns, "add the missing mirrors to spec.registries"},
-		{always(`certificate etcd/.*`), warns, "make etcd's clients use the name or the address of the node"},
+		{always(`\S+ --\S+ repeated`), warns, remedy.Do("the last value applies").Then("if the flag takes a list, join the values with commas")},
+		{always(components + ` variable .*`), warns, remedy.Do("to keep it, add a drop-in for the component's unit to spec.controlPlane.host.units")},
+		{always(`\S+\.service .*`), warns, remedy.Do("to keep it, add a drop-in for the unit to spec.host.units")},
+		{when(`containerd [^-].*`, anything, unset), warns, remedy.Do("to keep it, add it to spec.host.containerdDropIns")},
+		{always(`registry .*`), warns, remedy.Do("add the missing mirrors to spec.registries")},
+		{always(`certificate etcd/.*`), warns, remedy.Do("make etcd's clients use the name or the address of the node")},
 		{always(`etcd --listen-metrics-urls|kube-(controller-manager|scheduler) --bind-address`), warns,
-			"spec.controlPlane.exposeMetrics sets these listeners together; etcd's metrics need no credentials, so limit port 2381 with a firewall"},
-		{when(`kube-apiserver --audit-log-path`, `.+`, anything), warns, "point your log collector at the new file"},
-		{when(`kube-apiserver --audit-log-max(age|backup)`, `.+`, anything), warns, "to keep older audit logs, set the flag in spec.kubernetes.apiServerArgs"},
-		{always(`kube-apiserver --authentication-token-webhook-version`), warns, "check that the webhook accepts that version"},
-		{always(`kube-apiserver --enable-admission-plugins`), warns, "check that no kubelet changes other nodes or sets reserved labels"},
-		{always(`kube-controller-manager --allocate-node-cidrs`), warns, "check that your CNI ignores the pod CIDR of a Node; a rollback does not remove it"},
-		{always(`kube-controller-manager --cluster-signing-duration`), warns, "request the lifetime in each CertificateSigningRequest"},
-		{always(`kubelet address`), warns, "the kubelet will listen on all addresses; limit port 10250 with a firewall"},
-		{always(`kubelet readOnlyPort`), warns, "make its clients use the authenticated port 10250"},
+			remedy.Do("spec.controlPlane.exposeMetrics sets these listeners together").Then("etcd's metrics need no credentials, so limit port 2381 with a firewall")},
+		{when(`kube-apiserver --audit-log-path`, `.+`, anything), warns, remedy.Do("point your log collector at the new file")},
+		{when(`kube-apiserver --audit-log-max(age|backup)`, `.+`, anything), warns, remedy.Do("to keep older audit logs, set the flag in spec.kubernetes.apiServerArgs")},
+		{always(`kube-apiserver --authentication-token-webhook-version`), warns, remedy.Do("check that the webhook accepts that version")},
+		{always(`kube-apiserver --enable-admission-plugins`), warns, remedy.Do("check that no kubelet changes other nodes or sets reserved labels")},
+		{always(`kube-controller-manager --allocate-node-cidrs`), warns, remedy.Do("check that your CNI ignores the pod CIDR of a Node").Then("a rollback does not remove it")},
+		{always(`kube-controller-manager --cluster-signing-duration`), warns, remedy.Do("request the lifetime in each CertificateSigningRequest")},
+		{always(`kubelet address`), warns, remedy.Do("the kubelet will listen on all addresses").Then("limit port 10250 with a firewall")},
+		{always(`kubelet readOnlyPort`), warns, remedy.Do("make its clients use the authenticated port 10250")},
 	}
 })
 
-const (
-	containerdDirectories remedy.Text = "drain the node, stop containerd, and restore its default; to keep the images or use another disk, mount that directory at /var/lib/containerd"
-	staticPodCopy         remedy.Text = "make the host's staticPods in the spec equal to its files in /etc/kubernetes/manifests"
+var (
+	containerdDirectories = remedy.Do("drain the node, stop containerd, and restore its default").Then("to keep the images or use another disk, mount that directory at /var/lib/containerd")
+	staticPodCopy         = remedy.Do("make the host's staticPods in the spec equal to its files in /etc/kubernetes/manifests")
 )
 
 // judge returns the verdict on a difference between a running cluster and its spec.
 func judge(d difference) verdict {
 	const format = "the adoption changes %s: %s"
 	if slices.ContainsFunc(standard(), d.matches) {
-		return verdict{finding.SeverityWarning, "%s gets clusterctl's standard settings: %s", ""}
+		return verdict{finding.SeverityWarning, "%s gets clusterctl's standard settings: %s", nil}
 	}
 	for _, a := range advices() {
 		if d.matches(a.pattern) {
 			return verdict{a.severity, format, a.remedy}
 		}
 	}
-	return verdict{finding.SeverityWarning, format, ""}
+	return verdict{finding.SeverityWarning, format, nil}
 }

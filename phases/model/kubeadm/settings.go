@@ -122,29 +122,30 @@ func (d difference) String() string {
 type verdict struct {
 	severity finding.Severity
 	format   string
-	remedy   remedy.Text
+	remedy   remedy.Steps
 }
 
 // findings reports the differences of a host, with one finding for each part and verdict.
 func findings(m *Machine, found []difference, judge func(difference) verdict) (out []finding.Finding) {
 	type group struct {
-		part string
-		verdict
+		part, format string
+		severity     finding.Severity
 	}
 	var order []group
-	items := map[group][]string{}
+	items, remedies := map[group][]string{}, map[group]remedy.Steps{}
 	// Without the host's address, the findings of equal hosts are equal.
 	own := strings.NewReplacer(cmp.Or(m.address(), "ADDRESS")+":", "ADDRESS:")
 	for _, d := range found {
 		part, _, _ := strings.Cut(d.key, " ")
-		g := group{part, judge(d)}
+		v := judge(d)
+		g := group{part, v.format, v.severity}
 		if items[g] == nil {
-			order = append(order, g)
+			order, remedies[g] = append(order, g), v.remedy
 		}
 		items[g] = append(items[g], own.Replace(d.String()))
 	}
 	for _, g := range order {
-		out = append(out, finding.Finding{Host: m.Node.Name, Check: Check, Severity: g.severity, Message: fmt.Sprintf(g.format, g.part, strings.Join(items[g], ", ")), Remedy: g.remedy})
+		out = append(out, finding.Finding{Host: m.Node.Name, Check: Check, Severity: g.severity, Message: fmt.Sprintf(g.format, g.part, strings.Join(items[g], ", ")), Remedy: remedies[g]})
 	}
 	return out
 }

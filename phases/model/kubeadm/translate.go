@@ -83,7 +83,7 @@ func Translate(c *Cluster, options Options) (Result, error) {
 	t.spec, err = spec.Parse("", t.Text)
 	if invalid, ok := errors.AsType[*spec.Error](err); ok {
 		for _, p := range invalid.Problems {
-			t.block(nil, "change this setting in the kubeadm cluster, then import it again", "the cluster needs a value that the spec does not accept: %s: %s", p.Field, p.Message)
+			t.block(nil, remedy.Do("change this setting in the kubeadm cluster, then import it again"), "the cluster needs a value that the spec does not accept: %s: %s", p.Field, p.Message)
 		}
 		return t.Result, nil
 	}
@@ -121,12 +121,12 @@ func newTranslation(c *Cluster, options Options) *translation {
 }
 
 // block reports something that prevents the adoption. The machine is nil for the whole cluster.
-func (t *translation) block(m *Machine, do remedy.Text, format string, args ...any) {
+func (t *translation) block(m *Machine, do remedy.Steps, format string, args ...any) {
 	t.report(m, finding.Finding{Severity: finding.SeverityError, Message: fmt.Sprintf(format, args...), Remedy: do})
 }
 
 // warn reports a setting that is not carried over.
-func (t *translation) warn(m *Machine, do remedy.Text, format string, args ...any) {
+func (t *translation) warn(m *Machine, do remedy.Steps, format string, args ...any) {
 	t.report(m, finding.Finding{Severity: finding.SeverityWarning, Message: fmt.Sprintf(format, args...), Remedy: do})
 }
 
@@ -134,7 +134,7 @@ func (t *translation) report(m *Machine, f finding.Finding) {
 	if f.Check = Check; m != nil {
 		f.Host = m.Node.Name
 	}
-	if !slices.Contains(t.Findings, f) {
+	if !slices.ContainsFunc(t.Findings, f.Equal) {
 		t.Findings = append(t.Findings, f)
 	}
 }
@@ -157,14 +157,14 @@ func (t *translation) controlPlanes() []*Machine {
 
 // checkHosts requires a healthy cluster, all of whose hosts were read.
 func (t *translation) checkHosts() {
-	const repair = "repair the cluster first, and delete the Nodes of machines that no longer exist"
+	var repair = remedy.Do("repair the cluster first, and delete the Nodes of machines that no longer exist")
 	if err := t.cluster.APIError; err != nil {
 		t.block(nil, repair, "the Kubernetes API is unavailable, so only one host was read: %v", err)
 		return
 	}
 	for _, p := range t.cluster.Components {
 		if !kube.PodReady(&p) && adoption.Manifest(p.Labels["component"]) != "" {
-			t.block(nil, "repair the component first; its log names any flag that it does not accept", "pod %s/%s is not ready", p.Namespace, p.Name)
+			t.block(nil, remedy.Do("repair the component first").Then("its log names any flag that it does not accept"), "pod %s/%s is not ready", p.Namespace, p.Name)
 		}
 	}
 	for _, m := range t.cluster.Machines {
@@ -173,13 +173,13 @@ func (t *translation) checkHosts() {
 		}
 		switch {
 		case m.Node.Status.NodeInfo.OperatingSystem == "windows":
-			t.block(m, "remove the Windows nodes from the cluster", "clusterctl manages only Linux nodes")
+			t.block(m, remedy.Do("remove the Windows nodes from the cluster"), "clusterctl manages only Linux nodes")
 		case m.Err != nil:
-			t.block(m, "give this node an address and SSH settings in the spec that allow a root login or sudo", "cannot read the host: %v", m.Err)
+			t.block(m, remedy.Do("give this node an address and SSH settings in the spec that allow a root login or sudo"), "cannot read the host: %v", m.Err)
 		case m.nodeName() != m.Node.Name:
-			t.block(m, "correct the host's address in the spec", "the machine at %s is node %s", m.Address, m.nodeName())
+			t.block(m, remedy.Do("correct the host's address in the spec"), "the machine at %s is node %s", m.Address, m.nodeName())
 		case m.has("/opt/clusterctl") || m.has("/var/lib/clusterctl"):
-			t.block(m, "if the host is not part of another cluster, delete the directories \"/opt/clusterctl\" and \"/var/lib/clusterctl\"", "the host has files of clusterctl")
+			t.block(m, remedy.Do("if the host is not part of another cluster, delete the directories \"/opt/clusterctl\" and \"/var/lib/clusterctl\""), "the host has files of clusterctl")
 		case m.APIError != nil:
 			t.block(m, repair, "the API server is not ready: %v", m.APIError)
 		}
@@ -226,7 +226,7 @@ func (t *translation) compareControlPlanes() {
 			different = append(different, "the encryption keys")
 		}
 		for _, name := range different {
-			t.block(m, "make the manifests and their files the same on all control-plane hosts", "this host and %s differ in %s", t.cluster.Machines[0].Node.Name, name)
+			t.block(m, remedy.Do("make the manifests and their files the same on all control-plane hosts"), "this host and %s differ in %s", t.cluster.Machines[0].Node.Name, name)
 		}
 	}
 }

@@ -169,7 +169,7 @@ type findingCase struct {
 func requireFinding(t *testing.T, found []finding.Finding, severity finding.Severity, tc findingCase) {
 	t.Helper()
 	if !slices.ContainsFunc(found, func(f finding.Finding) bool {
-		return f.Severity == severity && strings.Contains(f.Message, tc.message) && strings.Contains(string(f.Remedy), tc.remedy)
+		return f.Severity == severity && strings.Contains(f.Message, tc.message) && strings.Contains(f.Remedy.String(), tc.remedy)
 	}) {
 		t.Errorf("no %s %q with the remedy %q in %v", severity, tc.message, tc.remedy, found)
 	}

@@ -96,11 +96,10 @@ func Whose(ctx context.Context, h host.Host) (Evidence, error) {
 }
 
 // Unclaimed says what is known of a host that nobody may touch, and how a person claims it for the cluster.
-func (e Evidence) Unclaimed(c resource.Claim, name string) (what string, do remedy.Text) {
+func (e Evidence) Unclaimed(c resource.Claim, name string) (what string, do remedy.Steps) {
 	what = "cannot determine which cluster this host belongs to; found on the host: " + strings.Join(e.Traces, ", ")
 	if len(e.Traces) == 0 {
 		what = components.IdentityPath + " cannot be read, and nothing else on the host identifies its cluster"
 	}
-	return what, remedy.Textf(`if you are sure that %s belongs to this cluster, run the following on the host as root, then retry: mkdir -p %s && echo %s >%s`,
-		name, components.StampDir, fmt.Sprintf(`{"uid": %q, "host": %q}`, c.UID, name), components.IdentityPath)
+	return what, remedy.Do("if you are sure that %s belongs to this cluster, run the following on the host as root, then retry", name).RunScript("mkdir -p %s && echo %s >%s", components.StampDir, fmt.Sprintf(`{"uid": %q, "host": %q}`, c.UID, name), components.IdentityPath)
 }

@@ -39,7 +39,7 @@ func (w Watched) Run(ctx context.Context, cmd host.Cmd) (host.Result, error) {
 		section = string(all[len(all)-1][1])
 	}
 	return result, remedy.With(fmt.Errorf("the host accepts the login, but a command hung for %s while clusterctl read the %q facts", out.limit, section),
-		"look for an unresponsive disk, network file system or daemon: clusterctl ssh SPEC %s --root -- ps -eo pid,stat,wchan,comm", w.Name())
+		remedy.Do("look for an unresponsive disk, network file system or daemon").Run("clusterctl", "ssh", "SPEC", w.Name(), "--root", "--", "ps", "-eo", "pid,stat,wchan,comm"))
 }
 
 var sectionLine = regexp.MustCompile(`(?m)^@\t([\w-]+)$`)

@@ -3,7 +3,6 @@
 package pending
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -48,7 +47,7 @@ type Operation struct {
 	// SwitchedCA is set for a rotation of the cluster CA that only has to drop the previous CA.
 	SwitchedCA bool `json:"-"`
 
-	advice remedy.Text // replaces the usual sentence about the two commands
+	advice remedy.Steps // replaces the usual sentence about the two commands
 }
 
 // MarshalJSON adds the words of Resume, which a script can run without a shell.
@@ -61,20 +60,22 @@ func (o Operation) MarshalJSON() ([]byte, error) {
 }
 
 // Advice says how to end the operation.
-func (o Operation) Advice() remedy.Text {
+func (o Operation) Advice() remedy.Steps {
 	if len(o.Abandon) == 0 {
-		return cmp.Or(o.advice, remedy.Textf("to finish it: %s", o.Resume))
+		return o.advice.Or(remedy.Do("to finish it").Run(o.Resume...))
 	}
-	return cmp.Or(o.advice, remedy.Textf("to finish it: %s; to abandon it: %s", o.Resume, o.Abandon))
+	return o.advice.Or(remedy.Do("to finish it").Run(o.Resume...).Then("to abandon it").Run(o.Abandon...))
 }
 
 // Repair returns the repair that resumes the operation.
-func (o Operation) Repair(action remedy.Text) *remedy.Repair {
+func (o Operation) Repair(action remedy.Steps) *remedy.Repair {
 	return o.Command.Repair(action, o.Resume)
 }
 
-// Text returns the message followed by the advice.
-func (o Operation) Text() string { return o.Message + "; " + string(o.Advice()) }
+// Problem returns the message and the advice.
+func (o Operation) Problem() remedy.Problem {
+	return remedy.Problem{Cause: o.Message, Steps: o.Advice()}
+}
 
 // Records are the parts of the state that outlive a command.
 type Records struct {
@@ -117,14 +118,14 @@ func (r Records) restore() []Operation {
 	}
 	resume := cluster.RestoreCommand(r.Spec, r.Restore.From)
 	o := Operation{Kind: InterruptedRestore, Command: command.Restore, Since: r.last(command.Restore).Started, Message: "an etcd restore was interrupted before it finished on all hosts", Resume: resume,
-		advice: remedy.Textf("continue with the same backup: %s; if that backup does not work, choose another: clusterctl etcd backups %s", resume, r.Spec)}
+		advice: remedy.Do("continue with the same backup").Run(resume...).Then("if that backup does not work, choose another").Run("clusterctl", "etcd", "backups", r.Spec)}
 	switch {
 	case r.Unapplied:
 		o.Kind, o.Message, o.Abandon = UnappliedRestore, "an etcd restore was interrupted, and etcd still has a quorum with the data from before it", r.line(command.Up)
-		o.advice = remedy.Textf("to keep the current data, abandon the restore: %s; only to discard all changes since the backup: %s", o.Abandon, resume)
+		o.advice = remedy.Do("to keep the current data, abandon the restore").Run(o.Abandon...).Then("only to discard all changes since the backup").Run(resume...)
 	case r.NewerData != "":
 		o.Resume = cluster.RestoreCommand(r.Spec, r.NewerData)
-		o.advice = remedy.Textf("finish it with the newest data: %s; only to discard all changes since the backup that it began with: %s", o.Resume, resume)
+		o.advice = remedy.Do("finish it with the newest data").Run(o.Resume...).Then("only to discard all changes since the backup that it began with").Run(resume...)
 	}
 	return []Operation{o}
 }
@@ -148,16 +149,16 @@ func (r Records) adoption() []Operation {
 }
 
 // CloseAdoption returns the commands that continue an open adoption.
-func CloseAdoption(a state.Adoption, spec string) remedy.Text {
+func CloseAdoption(a state.Adoption, spec string) remedy.Steps {
 	switch a.Stage {
 	case state.Converting:
-		return remedy.Textf("to resume the adoption: clusterctl adopt %[1]s; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
+		return remedy.Do("to resume the adoption").Run("clusterctl", "adopt", spec).Then("to return to kubeadm").Run("clusterctl", "adopt", spec, "--rollback")
 	case state.RollingBack:
-		return remedy.Textf("to finish the rollback: clusterctl adopt %[1]s --rollback; to keep the cluster with clusterctl: clusterctl adopt %[1]s", spec)
+		return remedy.Do("to finish the rollback").Run("clusterctl", "adopt", spec, "--rollback").Then("to keep the cluster with clusterctl").Run("clusterctl", "adopt", spec)
 	case state.Finalizing:
-		return remedy.Textf("to finish finalizing: clusterctl adopt %s --finalize", spec)
+		return remedy.Do("to finish finalizing").Run("clusterctl", "adopt", spec, "--finalize")
 	}
-	return remedy.Textf("to make the adoption permanent: clusterctl adopt %[1]s --finalize; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
+	return remedy.Do("to make the adoption permanent").Run("clusterctl", "adopt", spec, "--finalize").Then("to return to kubeadm").Run("clusterctl", "adopt", spec, "--rollback")
 }
 
 // keys returns the revocations, or else the rotations. A revocation consists of rotations.
@@ -168,7 +169,7 @@ func (r Records) keys() (out []Operation) {
 	}
 	for _, what := range r.Leaked {
 		resume := r.line(command.Revoke, "--leaked", what)
-		out = append(out, Operation{Kind: Revocation, Command: command.Revoke, Since: r.last(command.Revoke).Started, Resume: resume, advice: remedy.Textf("finish the revocation: %s", resume),
+		out = append(out, Operation{Kind: Revocation, Command: command.Revoke, Since: r.last(command.Revoke).Started, Resume: resume, advice: remedy.Do("finish the revocation").Run(resume...),
 			Message: "the leaked " + what + " credential may still work, because its revocation has not finished" + effect})
 	}
 	if len(out) > 0 {
@@ -176,7 +177,7 @@ func (r Records) keys() (out []Operation) {
 	}
 	if r.Recovering {
 		resume := r.line(command.RecoverState)
-		return []Operation{{Kind: Rotation, Command: command.RecoverState, Since: r.last(command.RecoverState).Started, Resume: resume, advice: remedy.Textf("finish the recovery: %s", resume),
+		return []Operation{{Kind: Rotation, Command: command.RecoverState, Since: r.last(command.RecoverState).Started, Resume: resume, advice: remedy.Do("finish the recovery").Run(resume...),
 			Message: "the recovery of the state is not finished, because the CAs whose keys are lost are still trusted"}}
 	}
 	flags := map[pki.Material][]string{

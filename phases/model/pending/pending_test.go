@@ -26,7 +26,7 @@ func TestPauseLastsUntilTheWholeSpecIsApplied(t *testing.T) {
 		{"up", state.Done}: false, {"upgrade", state.Done}: false, {"certs revoke", state.Done}: false,
 	} {
 		op, paused := Find(List(Records{Spec: "dev.yaml", Runs: []state.Run{pause, {ID: "2", Command: later[0], Result: later[1]}}}), PausedUpgrade)
-		if paused != lasts || paused && op.Advice() != "to finish it: clusterctl upgrade dev.yaml --to=v1" {
+		if paused != lasts || paused && op.Advice().String() != "to finish it: clusterctl upgrade dev.yaml --to=v1" {
 			t.Errorf("after %v: %+v", later, op)
 		}
 	}
@@ -43,7 +43,7 @@ func TestOperationsNameTheCommandsThatEndThem(t *testing.T) {
 		"; to finish it: clusterctl replace dev.yaml --unhealthy":                                                                                                     {Replacement: state.Replacement{Host: "w", Unhealthy: true}},
 	} {
 		r.Spec = "dev.yaml"
-		if list := List(r); len(list) != 1 || !strings.Contains(list[0].Text(), want) {
+		if list := List(r); len(list) != 1 || !strings.Contains(list[0].Problem().String(), want) {
 			t.Errorf("got %+v, want %q", list, want)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // Rule says what a command does during an unfinished operation.
@@ -78,7 +79,7 @@ func Judge(list []Operation, c command.Command, specPath string) (out []finding.
 				f.Code = "reboot-restore"
 			}
 		case rule == Continue && o.Kind == PausedUpgrade && c != command.Up:
-			f.Message, f.Remedy = o.Message+", and this command applies the spec to the remaining hosts", ""
+			f.Message, f.Remedy = o.Message+", and this command applies the spec to the remaining hosts", nil
 		case rule != Warn:
 			continue
 		}
@@ -106,9 +107,9 @@ func (o Operation) Finding() finding.Finding {
 	f := finding.Finding{Check: finding.Status, Code: o.Kind.Code(), Severity: finding.SeverityWarning, Message: o.Message, Remedy: o.Advice()}
 	switch o.Command {
 	case command.Revoke:
-		f.Check, f.Repair = "certificates", o.Repair("finish the revocation")
+		f.Check, f.Repair = "certificates", o.Repair(remedy.Do("finish the revocation"))
 	case command.RecoverState:
-		f.Repair = o.Repair("finish the recovery")
+		f.Repair = o.Repair(remedy.Do("finish the recovery"))
 	}
 	return f
 }

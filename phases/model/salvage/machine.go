@@ -100,14 +100,14 @@ func (m machine) addKeys(to *pki.Salvage) error {
 	to.Keys = append(to.Keys, pki.NewSecret(m.files[components.ClusterCAKeyPath]))
 	keys, ok := encryptionKeys(m.files[kubernetes.EncryptionPath])
 	if !ok { // A parser's message may quote a key.
-		return remedy.Refuse("%s: %s is missing or damaged; %s", m.Name, kubernetes.EncryptionPath, remedy.Text("copy the correct file to all control-plane hosts"))
+		return remedy.With(remedy.Refuse("%s: %s is missing or damaged", m.Name, kubernetes.EncryptionPath), remedy.Do("copy the correct file to all control-plane hosts"))
 	}
 	for _, key := range keys {
 		i := slices.IndexFunc(to.Encryption, func(seen pki.EncryptionKey) bool { return seen.Name == key.Name })
 		if i < 0 {
 			to.Encryption = append(to.Encryption, key)
 		} else if !bytes.Equal(to.Encryption[i].Key.Reveal(), key.Key.Reveal()) {
-			return remedy.Refuse("the control-plane hosts have different keys named %s in %s; %s", key.Name, kubernetes.EncryptionPath, remedy.Text("copy the correct file to all control-plane hosts"))
+			return remedy.With(remedy.Refuse("the control-plane hosts have different keys named %s in %s", key.Name, kubernetes.EncryptionPath), remedy.Do("copy the correct file to all control-plane hosts"))
 		}
 	}
 	return nil

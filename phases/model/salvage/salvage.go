@@ -89,7 +89,7 @@ func Leaves(ctx context.Context, name string, hosts []inventory.Host, pool *host
 func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 	planes := slices.DeleteFunc(slices.Clone(machines), func(m machine) bool { return !m.hasKeys() })
 	if len(planes) == 0 {
-		return nil, remedy.Refuse("no control-plane host of the spec has the keys of a cluster; %s", remedy.Text("list the cluster's current control-plane hosts in the spec"))
+		return nil, remedy.With(remedy.Refuse("no control-plane host of the spec has the keys of a cluster"), remedy.Do("list the cluster's current control-plane hosts in the spec"))
 	}
 	first := planes[0]
 	out := &cluster.Salvage{Identity: first.identity, Adopted: len(first.files[adoption.MarkerPath]) > 0}
@@ -102,7 +102,7 @@ func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 		case len(m.files[savedManifest]) > 0:
 			return nil, remedy.Refuse("%s has an open adoption, whose record existed only in the lost state", m.Name)
 		case !bytes.Equal(m.files[components.ServiceKeyPath], first.files[components.ServiceKeyPath]) && !m.rotatesWith(first):
-			return nil, remedy.Refuse("%s differs between %s and %s; %s", components.ServiceKeyPath, first.Name, m.Name, remedy.Text("copy the correct file to all control-plane hosts"))
+			return nil, remedy.With(remedy.Refuse("%s differs between %s and %s", components.ServiceKeyPath, first.Name, m.Name), remedy.Do("copy the correct file to all control-plane hosts"))
 		}
 		if err := m.addKeys(&out.Keys); err != nil {
 			return nil, err
@@ -124,7 +124,7 @@ func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 	if i := slices.IndexFunc(planes, func(m machine) bool { return len(m.files[linux.RemovedHostsPath]) > 0 }); i >= 0 {
 		if err := json.Unmarshal(planes[i].files[linux.RemovedHostsPath], &out.Uncleaned); err != nil {
 			out.Notes = append(out.Notes, fmt.Sprintf("the list of removed hosts on %s is damaged (%v); %s", planes[i].Name, err,
-				remedy.Text("keep removed control-plane and etcd hosts off, or erase them")))
+				remedy.Do("keep removed control-plane and etcd hosts off, or erase them")))
 		}
 	}
 	if slices.ContainsFunc(planes, machine.trustsSeveralKeys) {

@@ -302,7 +302,7 @@ func rejectionsAreClassified(c *chartTest) {
 	}
 	rejects := func(title string, cause resource.Cause, says string) {
 		c.Helper()
-		if f := c.facts()[title]; !f.Rejected || f.Cause != cause || !strings.HasSuffix(f.Detail+"; "+string(f.Remedy), says) {
+		if f := c.facts()[title]; !f.Rejected || f.Cause != cause || !strings.HasSuffix(f.Detail+"; "+f.Remedy().String(), says) {
 			c.Errorf("%s: %+v, want cause %d and %q", title, f, cause, says)
 		}
 	}

@@ -38,10 +38,10 @@ func (c Certificate) finding(spec string) finding.Finding {
 		if name == "ca" {
 			name = "cluster"
 		}
-		f = f.With(remedy.Run(remedy.RotateKeys, "rotate the CA before it expires", remedy.Clusterctl("certs rotate", spec, "--ca", name)))
+		f = f.With(remedy.Run(remedy.RotateKeys, remedy.Do("rotate the CA before it expires"), remedy.Clusterctl("certs rotate", spec, "--ca", name)))
 	case c.LeftOut:
 		f.Message += "; it will not be renewed, because the host is unreachable or excluded from this upgrade"
-		f.Remedy = "to renew the certificate, make sure that the host is reachable, then upgrade without --control-plane-only or --workers"
+		f.Remedy = remedy.Do("to renew the certificate, make sure that the host is reachable, then upgrade without --control-plane-only or --workers")
 	}
 	return f
 }

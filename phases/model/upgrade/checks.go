@@ -53,10 +53,10 @@ func Check(to string, s Seen) []finding.Finding {
 	for _, b := range s.Budgets {
 		f := finding.Finding{Check: "budgets", Severity: finding.SeverityWarning,
 			Message: fmt.Sprintf("PodDisruptionBudget %s/%s currently allows no evictions: it %s", b.Namespace, b.Name, b.Why),
-			Remedy:  "wait until more of its pods are healthy"}
+			Remedy:  remedy.Do("wait until more of its pods are healthy")}
 		if b.Never {
 			f.Message = fmt.Sprintf("PodDisruptionBudget %s/%s never allows an eviction: it %s", b.Namespace, b.Name, b.Why)
-			f.Remedy = "relax the budget, or set spec.upgradePolicy.stuckBudget to \"skip\" (skips the node) or \"delete\" (deletes the pods)"
+			f.Remedy = remedy.Do("relax the budget, or set spec.upgradePolicy.stuckBudget to \"skip\" (skips the node) or \"delete\" (deletes the pods)")
 		}
 		out = append(out, f)
 	}
@@ -82,7 +82,7 @@ func (s Seen) members() []finding.Finding {
 	if len(s.Members) > 0 && well <= len(s.Members)/2 {
 		out = append(out, finding.Finding{Check: "etcd-members", Severity: finding.SeverityError,
 			Message: fmt.Sprintf("%d of %d etcd members are healthy: no quorum, so no backup can be taken", well, len(s.Members)),
-			Remedy:  "recover the unhealthy members on their current version before you upgrade"})
+			Remedy:  remedy.Do("recover the unhealthy members on their current version before you upgrade")})
 	}
 	return out
 }
@@ -98,11 +98,11 @@ func (s Seen) deprecated(to string) []finding.Finding {
 			name += "." + a.Group
 		}
 		f := finding.Finding{Check: "deprecated-apis", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("a client uses the deprecated API %s, which is removed in Kubernetes %s", name, a.Removed), Remedy: "migrate the clients to a newer API version"}
+			Message: fmt.Sprintf("a client uses the deprecated API %s, which is removed in Kubernetes %s", name, a.Removed), Remedy: remedy.Do("migrate the clients to a newer API version")}
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
 			f.Message = fmt.Sprintf("a client uses the deprecated API %s, which Kubernetes %s no longer serves", name, to)
-			f.Remedy = remedy.Textf("%s; after the migration, this check keeps failing until the API servers restart; to skip this check, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
+			f.Remedy = remedy.Join(f.Remedy, remedy.Do("after the migration, this check keeps failing until the API servers restart").Then("to skip this check, set spec.host.ignorePreflight: [deprecated-apis]"))
 		}
 		out = append(out, f)
 	}

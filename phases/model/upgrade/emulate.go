@@ -1,12 +1,12 @@
 package upgrade
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/go-version"
 
 	"clusterctl/components/release"
+	"clusterctl/provision/remedy"
 )
 
 // Former gives the version of Kubernetes that a cluster comes from on its way to the next minor
@@ -34,14 +34,14 @@ func Former(r Request) (string, error) {
 
 // raised refuses to emulate again where an API server does not any more: what it stored since may be
 // newer than the former version can read.
-func (r Request) raised(to *version.Version, all []seen) []string {
+func (r Request) raised(to *version.Version, all []seen) remedy.Problems {
 	if r.To.Former == nil {
 		return nil
 	}
-	var out []string
+	var out remedy.Problems
 	for _, s := range of(all, "kube-apiserver") {
 		if release.Minor(s.behaves()) >= release.Minor(to) {
-			out = append(out, fmt.Sprintf("spec.upgradePolicy.emulate requests a reversible upgrade, but %s already runs kube-apiserver %s, which cannot be rolled back; to continue with an irreversible upgrade, %s", s.host, s.text(), dontEmulate))
+			out = append(out, remedy.Problemf("spec.upgradePolicy.emulate requests a reversible upgrade, but %s already runs kube-apiserver %s, which cannot be rolled back", s.host, s.text()).With(dontEmulate))
 		}
 	}
 	return out

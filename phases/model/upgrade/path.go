@@ -30,13 +30,13 @@ type Request struct {
 }
 
 // older allows what is refused.
-func (r Request) older() remedy.Text {
-	return remedy.Textf("to downgrade anyway: clusterctl upgrade %s --to %s --allow-downgrade", r.Spec, r.To.Kubernetes)
+func (r Request) older() remedy.Steps {
+	return remedy.Do("to downgrade anyway").Run("clusterctl", "upgrade", r.Spec, "--to", r.To.Kubernetes, "--allow-downgrade")
 }
 
-func toVersion(v string) remedy.Text { return remedy.Textf("set spec.kubernetes.version: %s", v) }
+func toVersion(v string) remedy.Steps { return remedy.Do("set spec.kubernetes.version: %s", v) }
 
-const dontEmulate remedy.Text = "set spec.upgradePolicy.emulate: false"
+var dontEmulate = remedy.Do("to continue with an irreversible upgrade, set spec.upgradePolicy.emulate: false")
 
 // Path is the answer.
 type Path struct {
@@ -176,26 +176,26 @@ func (r Request) changes(all []seen) []Change {
 }
 
 // prerelease: a cluster that already runs in the version may continue with it.
-func (r Request) prerelease(to *version.Version, all []seen) []string {
+func (r Request) prerelease(to *version.Version, all []seen) remedy.Problems {
 	there := slices.ContainsFunc(all, func(s seen) bool { return s.v.Equal(to) && slices.Contains(plane, s.component) })
 	if to.Prerelease() == "" || r.Prerelease || there {
 		return nil
 	}
-	return []string{fmt.Sprintf("v%s is a pre-release: it might lose data, and you might be unable to upgrade from it; %s", to,
-		remedy.Textf("to upgrade anyway: clusterctl upgrade %s --to %s --allow-prerelease", r.Spec, r.To.Kubernetes))}
+	return remedy.Problems{remedy.Problemf("v%s is a pre-release: it might lose data, and you might be unable to upgrade from it", to).
+		With(remedy.Do("to upgrade anyway").Run("clusterctl", "upgrade", r.Spec, "--to", r.To.Kubernetes, "--allow-prerelease"))}
 }
 
 // backwards refuses what is older than what runs.
-func (r Request) backwards(to *version.Version, all []seen) []string {
+func (r Request) backwards(to *version.Version, all []seen) remedy.Problems {
 	s := newest(of(all, slices.Concat(plane, node)...))
 	switch {
 	case s == nil || !to.LessThan(s.behaves()):
 		return nil
 	case release.Minor(to) < release.Minor(s.behaves()):
-		return []string{fmt.Sprintf("cannot downgrade to v%s: %s; an older minor version might be unable to read the objects in etcd; %s; %s",
-			to, s, toVersion("v"+s.v.String()), remedy.Text("to undo the upgrade instead, restore the backup from before it"))}
+		return remedy.Problems{remedy.Problemf("cannot downgrade to v%s: %s; an older minor version might be unable to read the objects in etcd",
+			to, s).With(toVersion("v" + s.v.String())).With(remedy.Do("to undo the upgrade instead, restore the backup from before it"))}
 	case !r.Older:
-		return []string{fmt.Sprintf("v%s is a downgrade: %s; the older patch version lacks fixes that the cluster has; %s", to, s, r.older())}
+		return remedy.Problems{remedy.Problemf("v%s is a downgrade: %s; the older patch version lacks fixes that the cluster has", to, s).With(r.older())}
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func (r Request) backwards(to *version.Version, all []seen) []string {
 func name(minor int) string { return fmt.Sprintf("v%d.%d", minor/1000, minor%1000) }
 
 // stops are the versions on the way: one minor at a time, from the oldest that runs.
-func (r Request) stops(to *version.Version, plane []seen) (stops, reasons []string) {
+func (r Request) stops(to *version.Version, plane []seen) (stops []string, reasons remedy.Problems) {
 	from := oldest(plane)
 	if from == nil || release.Minor(to) <= release.Minor(from.behaves())+1 {
 		return []string{r.To.Kubernetes}, nil
@@ -223,19 +223,20 @@ func (r Request) stops(to *version.Version, plane []seen) (stops, reasons []stri
 	text := fmt.Sprintf("cannot upgrade directly to v%s: %s; minor versions cannot be skipped, so the next version must be %s", to, from, name(next))
 	switch {
 	case len(missing) > 0:
-		return nil, []string{fmt.Sprintf("%s; this clusterctl does not support %s; %s", text, strings.Join(missing, " and "), remedy.Text("upgrade to the intermediate versions with an older release of clusterctl"))}
+		return nil, remedy.Problems{remedy.Problemf("%s; this clusterctl does not support %s", text, strings.Join(missing, " and ")).With(remedy.Do("upgrade to the intermediate versions with an older release of clusterctl"))}
 	case !r.Chain:
-		return nil, []string{fmt.Sprintf("%s; the upgrade path is %s; %s", text, strings.Join(stops, ", "), r.steps(stops))}
+		return nil, remedy.Problems{remedy.Problemf("%s; the upgrade path is %s", text, strings.Join(stops, ", ")).With(r.steps(stops))}
 	}
 	return stops, nil
 }
 
 // steps is how a way over several minor versions is gone.
-func (r Request) steps(stops []string) remedy.Text {
+func (r Request) steps(stops []string) remedy.Steps {
 	if r.Emulate {
 		return toVersion(stops[0])
 	}
-	return remedy.Textf("to take only the first step, %s; to take all steps in one run: clusterctl upgrade %s --to %s --chain", toVersion(stops[0]), r.Spec, r.To.Kubernetes)
+	return toVersion(stops[0]).After("to take only the first step, ").
+		Then("to take all steps in one run").Run("clusterctl", "upgrade", r.Spec, "--to", r.To.Kubernetes, "--chain")
 }
 
 // best is the newest supported version of a minor version.
@@ -254,28 +255,27 @@ func (r Request) best(minor int) string {
 }
 
 // skew refuses to move API servers further from a node than it may be behind them.
-func (r Request) skew(stop string, planes, nodes []seen) []string {
+func (r Request) skew(stop string, planes, nodes []seen) remedy.Problems {
 	to, err := version.NewSemver(stop)
 	if err != nil {
-		return []string{err.Error()}
+		return remedy.Explain(err)
 	}
-	var out []string
+	var out remedy.Problems
 	now := to
 	if s := oldest(planes); s != nil {
 		now = s.behaves()
 	}
 	for _, s := range nodes {
 		if behind := release.Minor(to) - release.Minor(s.v); behind > nodeSkew {
-			out = append(out, fmt.Sprintf("cannot upgrade to v%s: %s; the node would be %d minor versions behind, but the maximum version skew is %d; %s", to, s, behind, nodeSkew,
-				remedy.Textf("upgrade the node to the current API server version first: clusterctl upgrade %s --to %s",
-					r.Spec, cmp.Or(r.best(release.Minor(now)), "VERSION"))))
+			out = append(out, remedy.Problemf("cannot upgrade to v%s: %s; the node would be %d minor versions behind, but the maximum version skew is %d", to, s, behind, nodeSkew).
+				With(remedy.Do("upgrade the node to the current API server version first").Run("clusterctl", "upgrade", r.Spec, "--to", cmp.Or(r.best(release.Minor(now)), "VERSION"))))
 		}
 	}
 	return out
 }
 
 // withEtcd leads to the release whose etcd runs already: an upgrade begins with etcd.
-func (r Request) withEtcd(have *version.Version) remedy.Text {
+func (r Request) withEtcd(have *version.Version) remedy.Steps {
 	for _, v := range r.Supported {
 		known, err := release.For(v)
 		if err != nil {
@@ -285,44 +285,44 @@ func (r Request) withEtcd(have *version.Version) remedy.Text {
 			return toVersion(v)
 		}
 	}
-	return "use a newer release of clusterctl"
+	return remedy.Do("use a newer release of clusterctl")
 }
 
 // firstTo36 is the first etcd 3.5 that etcd 3.6 can follow (etcd, "Upgrade etcd from v3.5 to v3.6").
 const firstTo36 = "3.5.26"
 
 // etcd refuses what etcd cannot: back, more than one minor at a time, and 3.6 on an early 3.5.
-func (r Request) etcd(members []seen, stops []string) []string {
+func (r Request) etcd(members []seen, stops []string) remedy.Problems {
 	low, high := oldest(members), newest(members)
 	if low == nil || len(stops) > 1 { // over several stops, each is judged when it is next
 		return nil
 	}
 	to, err := version.NewSemver(r.wanted("etcd"))
 	if err != nil {
-		return []string{err.Error()}
+		return remedy.Explain(err)
 	}
 	switch {
 	case release.Minor(to) < release.Minor(high.v) && r.To.Former != nil:
-		return []string{fmt.Sprintf("spec.upgradePolicy.emulate requests a reversible upgrade, but %s already runs etcd %s, which cannot be rolled back; to continue with an irreversible upgrade, %s",
-			high.host, high.text(), dontEmulate)}
+		return remedy.Problems{remedy.Problemf("spec.upgradePolicy.emulate requests a reversible upgrade, but %s already runs etcd %s, which cannot be rolled back",
+			high.host, high.text()).With(dontEmulate)}
 	case release.Minor(to) < release.Minor(high.v):
-		return []string{fmt.Sprintf("%s, but Kubernetes %s comes with etcd v%s; etcd cannot be downgraded to an older minor version; %s", high, r.To.Kubernetes, to, r.withEtcd(high.v))}
+		return remedy.Problems{remedy.Problemf("%s, but Kubernetes %s comes with etcd v%s; etcd cannot be downgraded to an older minor version", high, r.To.Kubernetes, to).With(r.withEtcd(high.v))}
 	case to.LessThan(high.v) && !r.Older:
-		return []string{fmt.Sprintf("%s, but installing Kubernetes %s would downgrade etcd to v%s; %s", high, r.To.Kubernetes, to, r.older())}
+		return remedy.Problems{remedy.Problemf("%s, but installing Kubernetes %s would downgrade etcd to v%s", high, r.To.Kubernetes, to).With(r.older())}
 	case release.Minor(to) > release.Minor(low.v)+1:
-		return []string{fmt.Sprintf("%s, but the target release has etcd v%s; etcd must be upgraded one minor version at a time", low, to)}
+		return remedy.Problems{remedy.Problemf("%s, but the target release has etcd v%s; etcd must be upgraded one minor version at a time", low, to)}
 	case release.Minor(low.v) == 3005 && release.Minor(to) == 3006 && low.v.LessThan(version.Must(version.NewSemver(firstTo36))):
-		return []string{fmt.Sprintf("%s, but etcd can be upgraded to v%s only from v%s or later", low, to, firstTo36)}
+		return remedy.Problems{remedy.Problemf("%s, but etcd can be upgraded to v%s only from v%s or later", low, to, firstTo36)}
 	}
 	return nil
 }
 
 // runtime refuses an older container runtime: it may not read what the newer one wrote.
-func (r Request) runtime(all []seen) []string {
+func (r Request) runtime(all []seen) remedy.Problems {
 	high := newest(all)
 	to, err := version.NewSemver(cmp.Or(r.wanted("containerd"), "v0.0.0"))
 	if high == nil || err != nil || !to.LessThan(high.v) || r.Older {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s, but installing Kubernetes %s would downgrade containerd to v%s; %s", high, r.To.Kubernetes, to, r.older())}
+	return remedy.Problems{remedy.Problemf("%s, but installing Kubernetes %s would downgrade containerd to v%s", high, r.To.Kubernetes, to).With(r.older())}
 }

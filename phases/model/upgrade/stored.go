@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // CustomAPI is a CustomResourceDefinition.
@@ -20,5 +21,5 @@ func (a CustomAPI) finding() (finding.Finding, bool) {
 	gone := slices.DeleteFunc(slices.Clone(a.Stored), func(v string) bool { return slices.Contains(a.Served, v) })
 	return finding.Finding{Check: "stored-versions", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("CRD %s might still have objects stored in versions that it does not serve: %s", a.Name, strings.Join(gone, ", ")),
-		Remedy:  "migrate the stored objects to the current version; then remove the old versions from the CRD's status.storedVersions"}, len(gone) > 0
+		Remedy:  remedy.Do("migrate the stored objects to the current version").Then("then remove the old versions from the CRD's status.storedVersions")}, len(gone) > 0
 }

@@ -107,9 +107,9 @@ func WithLogin(ctx context.Context, s session.Session, issuer string, scopes []s
 	}
 	switch {
 	case len(known) == 0:
-		return nil, remedy.Refuse("%s has no OIDC issuer; %s", s.Spec.Path, remedy.Text("set spec.authentication.jwt"))
+		return nil, remedy.With(remedy.Refuse("%s has no OIDC issuer", s.Spec.Path), remedy.Do("set spec.authentication.jwt"))
 	case chosen == nil, issuer == "" && len(known) > 1:
-		return nil, remedy.Refuse("select an issuer: %s", remedy.Textf("--issuer %s", strings.Join(known, ", or ")))
+		return nil, remedy.Refuse("select an issuer: --issuer %s", strings.Join(known, ", or "))
 	}
 	keys, servers, err := load(ctx, s)
 	if err != nil {
@@ -173,5 +173,5 @@ func load(ctx context.Context, s session.Session) (*pki.Secrets, []pki.APIEndpoi
 }
 
 func notCreated(s session.Session) error {
-	return remedy.With(fmt.Errorf("cluster %q has not been fully created", s.Name()), "run: clusterctl up %s", s.Spec.Path)
+	return remedy.With(fmt.Errorf("cluster %q has not been fully created", s.Name()), remedy.Do("run").Run("clusterctl", "up", s.Spec.Path))
 }

@@ -62,7 +62,7 @@ func reachableServers(ctx context.Context, s session.Session, c *cluster.Model) 
 	}
 	if private {
 		s.Notice("", fmt.Sprintf("the kubeconfig uses the private address %s; %s", planes[0].Address,
-			remedy.Textf("from outside the cluster's private network, use this command instead, which tunnels through SSH: clusterctl kubectl %s -- get nodes", c.Spec.Path)))
+			remedy.Do("from outside the cluster's private network, use this command instead, which tunnels through SSH").Run("clusterctl", "kubectl", c.Spec.Path, "--", "get", "nodes")))
 	}
 	return servers
 }

@@ -263,7 +263,7 @@ func (r *Run) walk(ctx context.Context) error {
 		}
 		if err := r.Observed.APIError; err != nil && phase.NeedsAPI {
 			return remedy.With(fmt.Errorf("cannot check for hosts or objects that were removed from the spec: %w", err),
-				"when the Kubernetes API responds, run: clusterctl up %s", r.Spec.Path)
+				remedy.Do("when the Kubernetes API responds, run").Run("clusterctl", "up", r.Spec.Path))
 		}
 	}
 	return r.ApplyPhases(ctx, r.Planned)

@@ -29,11 +29,11 @@ func (r *Run) guardOlderCheckout() {
 		return
 	}
 	lacks := fmt.Sprintf("this checkout lacks commit %.12s, which run %s applied", applied.Origin.Commit, applied.ID)
-	r.Notef("%s, so the plan may revert its changes; %s", lacks, remedy.Text("update the checkout first"))
+	r.Note(remedy.Problemf("%s, so the plan may revert its changes", lacks).With(remedy.Do("update the checkout first")))
 	if deleted := r.deletions(); len(deleted) > 0 && r.Unattended && !r.Intent.Command.Defers() {
 		r.Findings = append(r.Findings, finding.Finding{Check: finding.StaleState, Severity: finding.SeverityError,
 			Message: fmt.Sprintf("%s, so --yes does not confirm these deletions: %s", lacks, prose.Few(deleted)),
-			Remedy:  "update the checkout; to undo a commit, use \"git revert\", or confirm this plan without --yes"})
+			Remedy:  remedy.Do("update the checkout").Then("to undo a commit, use \"git revert\", or confirm this plan without --yes")})
 	}
 }
 

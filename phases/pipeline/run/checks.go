@@ -131,7 +131,7 @@ func (r *Run) passesPause(pause pending.Operation) []finding.Finding {
 	}
 	f := finding.Refusal(c.Spec.Path, pause.Message+", and this command would also upgrade "+prose.Few(others), pause.Advice())
 	if h, replaced := c.Inventory.Get(r.Intent.Installs); replaced && h.Role != inventory.Worker {
-		f.Host, f.Check, f.Severity, f.Remedy = "", pause.Finding().Check, finding.SeverityWarning, ""
+		f.Host, f.Check, f.Severity, f.Remedy = "", pause.Finding().Check, finding.SeverityWarning, nil
 	}
 	f.Code = pause.Kind.Code()
 	return []finding.Finding{f}

@@ -27,7 +27,7 @@ func TestPlanForKubeadmHostsHasOnlyTheRefusal(t *testing.T) {
 			fresh: true, Planned: make([]engine.Planned, 1), Observed: cluster.Snapshot{Reports: map[string]observe.Report{"cp": {Foreign: []string{foreign}}}},
 			Findings: []finding.Finding{{Host: "cp", Check: "ports", Severity: finding.SeverityError}, refusal},
 		}
-		if got := v.refuseKubeadm(); got != reduced || reduced != (len(v.Planned) == 0) || reduced != slices.Equal(v.Findings, []finding.Finding{refusal}) {
+		if got := v.refuseKubeadm(); got != reduced || reduced != (len(v.Planned) == 0) || reduced != slices.EqualFunc(v.Findings, []finding.Finding{refusal}, finding.Finding.Equal) {
 			t.Errorf("%s: reduced %t, findings %v, %d phases", foreign, got, v.Findings, len(v.Planned))
 		}
 	}
@@ -99,7 +99,7 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err := (Removal{Allow: []string{"dev-cp-3"}}).allows(c); err != nil {
 		t.Error(err)
 	}
-	v := Run{Prepared: inputs.Prepared{Cluster: c}, Refusals: []finding.Finding{finding.Refusal("dev-cp-1", "etcd's data is gone", "")}}
+	v := Run{Prepared: inputs.Prepared{Cluster: c}, Refusals: []finding.Finding{finding.Refusal("dev-cp-1", "etcd's data is gone", nil)}}
 	if err := v.Permitted(); err == nil || strings.Contains(err.Error(), "--allow-remove") {
 		t.Errorf("it may leave by name, though that is refused: %v", err)
 	}
@@ -118,10 +118,10 @@ func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 	if restore.noteKept(); len(restore.Notes) > 0 {
 		t.Errorf("notes of a restore: %q", restore.Notes)
 	}
-	if v.noteKept(); len(v.Notes) != 1 || !strings.Contains(v.Notes[0], "deleting it would destroy everything in the namespace") {
+	if v.noteKept(); len(v.Notes) != 1 || !strings.Contains(v.Notes[0].String(), "deleting it would destroy everything in the namespace") {
 		t.Fatalf("notes %q", v.Notes)
 	}
-	requireAdvice(t, v.Notes[0], "; to delete the Namespace anyway: clusterctl up SPEC --purge")
+	requireAdvice(t, v.Notes[0].String(), "; to delete the Namespace anyway: clusterctl up SPEC --purge")
 }
 
 func TestUnrenderedReleaseAsksForASecondRun(t *testing.T) {
@@ -130,7 +130,7 @@ func TestUnrenderedReleaseAsksForASecondRun(t *testing.T) {
 		Running: cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.4"}}}
 	r := Run{Prepared: inputs.Prepared{Cluster: c}}
 	r.noteAddons()
-	if got := strings.Join(r.Notes, "\n"); !strings.HasSuffix(got, want) {
+	if got := r.Notes.Error(); !strings.HasSuffix(got, want) {
 		t.Errorf("note %q, want one that ends in %q", got, want)
 	}
 }

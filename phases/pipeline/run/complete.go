@@ -60,7 +60,7 @@ func (r *Run) settle(ctx context.Context) error {
 	}
 	r.Report.Found(found...)
 	for _, f := range found {
-		r.Screen.Warn("verify", f.Text(), nil)
+		r.Screen.Advise("verify", f.Problem())
 	}
 	if r.Intent.PauseAfter != "" {
 		return nil // The removed hosts have not left yet.

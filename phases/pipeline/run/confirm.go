@@ -23,8 +23,8 @@ import (
 // confirm shows the plan and the findings. It returns nil if nothing blocks the run and the operator agrees.
 func (r *Run) confirm(ctx context.Context) error {
 	if phase := r.Intent.Phase; phase != "" && len(r.Path.Stops) > 0 {
-		return remedy.Refuse("--phase %s cannot be used during an upgrade, which must run its phases in order; %s", phase,
-			remedy.Textf("run all phases, or pause after this one: clusterctl upgrade %s --pause-after %s", r.Spec.Path, phase))
+		return remedy.With(remedy.Refuse("--phase %s cannot be used during an upgrade, which must run its phases in order", phase),
+			remedy.Do("run all phases, or pause after this one").Run("clusterctl", "upgrade", r.Spec.Path, "--pause-after", phase))
 	}
 	r.ReportPlan()
 	if err := r.cutAtPause(); err != nil {

@@ -37,18 +37,20 @@ func (r *Run) spareMachines() {
 // noteDeferral says which removals the run leaves pending, and why it needs the others.
 func (r *Run) noteDeferral() {
 	c := r.Model()
-	later := func(action string) remedy.Text { return remedy.Textf("to %s: clusterctl up %s", action, c.Spec.Path) }
+	later := func(action string) remedy.Steps {
+		return remedy.Do("to %s", action).Run("clusterctl", "up", c.Spec.Path)
+	}
 	for _, l := range c.Leaving {
 		name := l.Host.Name
 		if l.Deferred {
-			r.Notef("%s is no longer in the spec, but this command leaves it in the cluster; %s", name, later("remove it"))
+			r.Note(remedy.Problemf("%s is no longer in the spec, but this command leaves it in the cluster", name).With(later("remove it")))
 			continue
 		}
 		if c.LocksOut(l.Host) && !l.Cleaned {
 			r.Notef("%s must leave the cluster, because a host that is not in the spec does not receive the new keys", name)
 		}
 		if slices.Contains(r.spared, name) {
-			r.Notef("the machine of %s is kept with its disks; %s", name, later("delete it"))
+			r.Note(remedy.Problemf("the machine of %s is kept with its disks", name).With(later("delete it")))
 		}
 	}
 }
@@ -66,7 +68,7 @@ func (r *Run) atRunningVersion(ctx context.Context, intent Intent, checks Checks
 		held, err := inspect(ctx, s, intent, checks)
 		if why = err; err == nil {
 			if r.Verdict() != nil || held.Verdict() == nil {
-				held.Notef("this command keeps Kubernetes %s, and leaves the spec's version pending; %s", running, remedy.Textf("to apply it: clusterctl up %s", s.Spec.Path))
+				held.Note(remedy.Problemf("this command keeps Kubernetes %s, and leaves the spec's version pending", running).With(remedy.Do("to apply it").Run("clusterctl", "up", s.Spec.Path)))
 				return held, nil
 			}
 			why = held.Verdict()
@@ -78,7 +80,7 @@ func (r *Run) atRunningVersion(ctx context.Context, intent Intent, checks Checks
 	}
 	if intent.Command == command.RotateKeys || intent.Command == command.RotateCertificates {
 		r.Close()
-		return nil, remedy.Refuse("the rotation would also upgrade the cluster; %v; %s", why, remedy.Textf("apply the upgrade first: clusterctl up %s", r.Spec.Path))
+		return nil, remedy.With(remedy.Refuse("the rotation would also upgrade the cluster; %v", why), remedy.Do("apply the upgrade first").Run("clusterctl", "up", r.Spec.Path))
 	}
 	r.Notef("this command cannot keep the running versions, so the hosts that it changes get those of the spec; %v", why)
 	return r, nil

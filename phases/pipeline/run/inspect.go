@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision"
+	"clusterctl/provision/remedy"
 )
 
 // inspect plans an intent with the spec as it is.
@@ -55,7 +55,7 @@ func inspect(ctx context.Context, s session.Session, intent Intent, checks Check
 		r.Close() // The connections used a route that no longer exists.
 	}
 	if p, ok := s.Provider.(provision.Noter); ok {
-		r.Notes = append(r.Notes, p.Notes()...)
+		r.Notes = append(r.Notes, remedy.Notes(p.Notes()...)...)
 	}
 	return r, nil
 }
@@ -82,7 +82,7 @@ func (r *Run) planMachines(ctx context.Context) error {
 			}
 		case r.Intent.Installs != "" && c.Verb == provision.Replace: // A replacement recreates only its own host.
 			r.Machines[i].Verb = provision.Keep
-			r.Intent.Notes = append(slices.Clip(r.Intent.Notes), fmt.Sprintf("%s also needs to be replaced, because its machine differs from the spec: %s", c.Name, c.Detail))
+			r.Intent.Notes = append(slices.Clip(r.Intent.Notes), remedy.Problemf("%s also needs to be replaced, because its machine differs from the spec: %s", c.Name, c.Detail))
 		}
 	}
 	if replace.Failed {
@@ -207,7 +207,7 @@ func (r *Run) planSteps(seen cluster.Snapshot) (err error) {
 	if r.Path, err = upgrade.Find(policy); err != nil {
 		return session.WithCode("upgrade-path", err)
 	}
-	r.Notes = slices.Concat(r.Notes, r.Intent.Notes, r.Intent.KeyChange.Notes)
+	r.Notes = slices.Concat(r.Notes, r.Intent.Notes, remedy.Notes(r.Intent.KeyChange.Notes...))
 	r.noteSpec()
 	r.noteSchedulable()
 	r.noteLeavers()
@@ -237,7 +237,7 @@ func (r *Run) planOnlyInfrastructure() bool {
 		}
 	}
 	r.Planned, r.Skipped, r.unreached = nil, nil, true
-	r.Notes = []string{"no host is reachable, so this plan covers only the infrastructure; host changes will be planned after the infrastructure is repaired"}
+	r.Notes = remedy.Notes("no host is reachable, so this plan covers only the infrastructure; host changes will be planned after the infrastructure is repaired")
 	return true
 }
 

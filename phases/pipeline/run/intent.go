@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // Intent is what a workflow asks of one run. A restore, a replacement and a rotation each consist of several runs.
@@ -27,7 +28,7 @@ type Intent struct {
 	Confirmed bool              // the operator has confirmed an earlier run of the command
 	Outlook   *Outlook          // may be nil
 	Findings  []finding.Finding // from before the run, shown with its plan
-	Notes     []string          // for the plan
+	Notes     remedy.Problems   // for the plan
 	Reviewed  *SavedPlan        // limits the run; may be nil
 	Remove    Removal
 	Policy    upgrade.Request // the version changes that the operator allows

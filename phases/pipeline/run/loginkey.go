@@ -147,5 +147,5 @@ func (p *LoginKey) RequireRevoked(dir *state.Dir) error {
 		}
 	}
 	return remedy.With(fmt.Errorf("the cluster's keys are replaced, but the leaked SSH key may still be accepted by %s", strings.Join(left, ", ")),
-		"repair these hosts, or remove them from the spec")
+		remedy.Do("repair these hosts, or remove them from the spec"))
 }

@@ -82,8 +82,8 @@ func (r *Run) checkLoginKey() error {
 	if err != nil || id.LoginKey.Current == "" || isOneOf(path, id.LoginKey.Current) {
 		return err
 	}
-	return remedy.Refuse("%s is not the SSH key that the signed state lists; %s", path,
-		remedy.Textf("copy the current key from the operator who last replaced it, or finish an interrupted revocation: clusterctl certs revoke %s --leaked state", r.Spec.Path))
+	return remedy.With(remedy.Refuse("%s is not the SSH key that the signed state lists", path),
+		remedy.Do("copy the current key from the operator who last replaced it, or finish an interrupted revocation").Run("clusterctl", "certs", "revoke", r.Spec.Path, "--leaked", "state"))
 }
 
 // recordLoginKey lists a key that the provider has just generated, or that an earlier release has not listed.

@@ -19,20 +19,20 @@ import (
 func (r *Run) noteAddons() {
 	c := r.Model()
 	if err := r.Observed.APIError; err != nil {
-		r.Notes = []string{fmt.Sprintf("%v; the plan lists all objects that clusterctl manages, because it cannot tell which of them differ from the spec", err)}
+		r.Notes = remedy.Notes(fmt.Sprintf("%v; the plan lists all objects that clusterctl manages, because it cannot tell which of them differ from the spec", err))
 	}
 	for _, a := range c.OurAddons() {
 		for _, o := range a.Objects {
 			if release, ok := o.(resource.Release); ok && release.Unrendered && !c.Running.None() {
-				r.Notef("this plan omits deletions, because the objects of Helm release %s are not known until its chart renders; %s", release.Title(),
-					remedy.Text("if you removed objects from the spec, run \"up\" twice to delete them"))
+				r.Note(remedy.Problemf("this plan omits deletions, because the objects of Helm release %s are not known until its chart renders", release.Title()).
+					With(remedy.Do("if you removed objects from the spec, run \"up\" twice to delete them")))
 			}
 			fact := r.Observed.Facts[o.Key()]
 			if fact.Hint != "" {
-				r.Notes = append(r.Notes, fact.Hint)
+				r.Notef("%s", fact.Hint)
 			}
 			if a.Own && fact.Note != "" {
-				r.Notes = append(r.Notes, remedy.FillSpec(fact.Note, r.Spec.Path))
+				r.Note(remedy.Problem{Cause: fact.Note, Steps: fact.Remedy()}.ForSpec(r.Spec.Path))
 			}
 		}
 	}
@@ -62,9 +62,9 @@ func (r *Run) noteSchedulable() {
 	switch {
 	case c.Spec.Spec.ControlPlane.Schedulable != nil || len(c.Before.Hosts) == 0 || had == has:
 	case has && c.Spec.PlanesSchedulable():
-		r.Notef("the control-plane nodes stay schedulable; %s", remedy.Text("to reserve them for the control plane, set spec.controlPlane.schedulable: false"))
+		r.Note(remedy.Problemf("the control-plane nodes stay schedulable").With(remedy.Do("to reserve them for the control plane, set spec.controlPlane.schedulable: false")))
 	case !has && !c.Spec.PlanesSchedulable():
-		r.Notef("the control-plane nodes stay unschedulable; %s", remedy.Text("to run workloads on them, set spec.controlPlane.schedulable: true"))
+		r.Note(remedy.Problemf("the control-plane nodes stay unschedulable").With(remedy.Do("to run workloads on them, set spec.controlPlane.schedulable: true")))
 	}
 }
 
@@ -78,7 +78,7 @@ func (r *Run) noteLeavers() {
 			note = fmt.Sprintf("%s will be removed from the cluster; its systemd services will not be stopped, because the host cannot be reached (%v)", name, err)
 			if taken, ok := errors.AsType[*cluster.SucceededError](err); ok {
 				note = fmt.Sprintf("%s will be removed from the cluster; the machine will not be cleaned up, because its address was reassigned to %s; %s", name, taken.By,
-					remedy.Text("if the removed machine is still running, shut it down"))
+					remedy.Do("if the removed machine is still running, shut it down"))
 			}
 		}
 		if names := successors(c, l); len(names) > 0 && !l.Away && l.Host.Address.IsValid() && !ownsMachines {
@@ -90,7 +90,7 @@ func (r *Run) noteLeavers() {
 			note = name + " is on standby; it will be started, cleaned up and removed from the cluster"
 		}
 		if l.Away && !r.Observed.Facts[resource.NoNode{Name: name}.Key()].Terminating { // Otherwise, only its Node is left, which the plan explains.
-			r.Notes = append(r.Notes, note)
+			r.Notes = append(r.Notes, remedy.Problem{Cause: note})
 		}
 	}
 	if err := r.Observed.EtcdError; err != nil {
@@ -106,8 +106,8 @@ func (r *Run) noteKept() {
 	}
 	for _, o := range c.Obsolete {
 		if kind, _, _ := o.Object(); o.Data != "" && (o.Class == "" || kind.Kind == "StorageClass") { // A provisioner goes with its class.
-			r.Notef("%s is no longer in the spec but will be kept; %s; %s", o.Title(), o.Data,
-				remedy.Textf("to delete the %s anyway: clusterctl up %s --purge", kind.Kind, c.Spec.Path))
+			r.Note(remedy.Problemf("%s is no longer in the spec but will be kept; %s", o.Title(), o.Data).
+				With(remedy.Do("to delete the %s anyway", kind.Kind).Run("clusterctl", "up", c.Spec.Path, "--purge")))
 		}
 	}
 }
@@ -119,8 +119,8 @@ func (r *Run) noteDefaults() {
 		r.Notef("new default: %s", text)
 	}
 	if r.Intent.keepDefaults && len(check.DescribeDefaults(c, c.Format.Pending)) > 0 {
-		r.Notef("the new defaults that affect workloads stay pending during a repair; %s",
-			remedy.Textf("to apply them when the cluster is healthy: clusterctl up %s", c.Spec.Path))
+		r.Note(remedy.Problemf("the new defaults that affect workloads stay pending during a repair").
+			With(remedy.Do("to apply them when the cluster is healthy").Run("clusterctl", "up", c.Spec.Path)))
 	}
 }
 
@@ -147,7 +147,7 @@ func (r *Run) noteUnfinished() {
 		rule := pending.RuleFor(op.Kind, r.Intent.Command)
 		switch ends := rule == pending.Continue && r.Intent.Command == command.Up; {
 		case rule == pending.Allow:
-			r.Notes = append(r.Notes, op.Text())
+			r.Note(op.Problem())
 		case ends && len(op.Abandon) > 0, op.Kind == pending.UnappliedRestore:
 			r.Notef("%s; applying the whole spec abandons it", op.Message)
 		case ends:

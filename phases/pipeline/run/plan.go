@@ -73,7 +73,7 @@ func (r *Run) Plan() session.Plan {
 	out := session.Plan{Cluster: r.Model().Spec.Metadata.Name, Provider: r.MachineChanges(), Phases: r.phaseSteps(), Notes: slices.Clone(r.Notes),
 		Unfinished: r.Unfinished, Impact: r.impact(), Changes: r.changes(), Actions: r.detached}
 	if i := r.Intent; i.Operation() == check.Up && i.Instead == "" && i.Replace.Host == "" && i.Adoption == 0 {
-		out.FullCommand = remedy.Clusterctl("plan", path, "--full").Text()
+		out.FullCommand = remedy.Clusterctl("plan", path, "--full")
 	}
 	if err := errors.Join(r.Verdict(), r.Unsure()); err != nil {
 		out.Errors = strings.Split(err.Error(), "\n")
@@ -82,12 +82,12 @@ func (r *Run) Plan() session.Plan {
 		out.Actions = []session.Action{{Phase: "ssh", Verb: "replace", Kind: "SSH key", Title: "id_ed25519", Why: "hosts and bastions may accept a leaked key"}}
 	}
 	if len(r.Recipients.Removed) > 0 {
-		out.Notes = append(out.Notes, "a removed recipient still knows the cluster's keys, and can decrypt older copies of the state and older backups; "+
-			string(remedy.Textf("to replace the keys after this run: clusterctl certs revoke %s --leaked state", path)))
+		out.Notes = append(out.Notes, remedy.Problemf("a removed recipient still knows the cluster's keys, and can decrypt older copies of the state and older backups").
+			With(remedy.Do("to replace the keys after this run").Run("clusterctl", "certs", "revoke", path, "--leaked", "state")))
 	}
 	if hosts := r.unhealthy(); len(hosts) > 0 && !r.HasPlan() {
-		out.Notes = append(out.Notes, fmt.Sprintf("these hosts match the spec, but are not healthy: %s; %s", prose.Few(hosts),
-			remedy.Textf("to find the cause: clusterctl doctor %s", path)))
+		out.Notes = append(out.Notes, remedy.Problemf("these hosts match the spec, but are not healthy: %s", prose.Few(hosts)).
+			With(remedy.Do("to find the cause").Run("clusterctl", "doctor", path)))
 	}
 	for _, f := range r.Findings {
 		if !f.Blocks() {

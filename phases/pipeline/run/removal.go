@@ -46,21 +46,21 @@ func (r Removal) allows(c *cluster.Model) error {
 			}
 		}
 		if by := successors(c, l); len(by) > 0 && c.Spec.Spec.Provider.Local != nil {
-			return remedy.Refuse("%s: new host %s has the same address as %s, which is no longer in the spec but is still in the cluster; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
-				remedy.Textf("take the new host out of the spec and run \"up\" to remove %s; then add the new host back and run \"up\" again", l.Host.Name))
+			return remedy.With(remedy.Refuse("%s: new host %s has the same address as %s, which is no longer in the spec but is still in the cluster", c.Spec.Path, strings.Join(by, ", "), l.Host.Name),
+				remedy.Do("take the new host out of the spec and run \"up\" to remove %s", l.Host.Name).Then("then add the new host back and run \"up\" again"))
 		}
 	}
 	if names := strings.Join(missing, ", "); names != "" {
-		confirm := remedy.Textf("%s; or set spec.allowRemove: [%s]", remedy.Up("to confirm the removal", c.Spec.Path, missing...).Text(), names)
+		confirm := remedy.Join(remedy.Up(remedy.Do("to confirm the removal"), c.Spec.Path, missing...).Steps(), remedy.Do("or set spec.allowRemove: [%s]", names))
 		if c.Etcd.Replacing != "" { // up refuses until a member without data is replaced.
-			confirm = remedy.Textf("to allow this, set spec.allowRemove: [%s]; then run the same command again", names)
+			confirm = remedy.Do("to allow this, set spec.allowRemove: [%s]", names).Then("then run the same command again")
 		}
-		return remedy.Refuse("this run would remove %s: %s; %s", what, names, confirm)
+		return remedy.With(remedy.Refuse("this run would remove %s: %s", what, names), confirm)
 	}
 	unnamed := func(l cluster.Leaver) bool { return !slices.Contains(r.Allow, l.Host.Name) }
 	if r.KeepWorkers && len(c.Spec.Spec.Workers) == 0 && slices.ContainsFunc(c.Departing(), unnamed) {
-		return remedy.Refuse("spec.workers is empty, so this run would remove every worker; %s",
-			remedy.Textf("if that is intended, run: clusterctl up %s --yes --allow-remove-all-workers", c.Spec.Path))
+		return remedy.With(remedy.Refuse("spec.workers is empty, so this run would remove every worker"),
+			remedy.Do("if that is intended, run").Run("clusterctl", "up", c.Spec.Path, "--yes", "--allow-remove-all-workers"))
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ package run
 
 import (
 	"context"
-	"fmt"
 
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/checks/withdrawal"
@@ -21,6 +20,7 @@ import (
 	"clusterctl/provision"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // Run is one pass of an intent over a cluster. Inspect creates it, and the caller must close it.
@@ -40,7 +40,7 @@ type Run struct {
 	Unfinished []pending.Operation
 	Findings   []finding.Finding
 	Refusals   []finding.Finding
-	Notes      []string
+	Notes      remedy.Problems
 	Skipped    []error  // why the run continues without some workers
 	Isolated   []string // those of them that the run has found isolated
 
@@ -144,8 +144,11 @@ func (r *Run) use(c *cluster.Model) {
 
 // Notef adds a note to the plan.
 func (r *Run) Notef(format string, args ...any) {
-	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+	r.Note(remedy.Problemf(format, args...))
 }
+
+// Note adds a note with its steps to the plan.
+func (r *Run) Note(p remedy.Problem) { r.Notes = append(r.Notes, p) }
 
 // Condition returns the condition of a host.
 func (r *Run) Condition(name string) cluster.HostCondition { return r.Model().Hosts[name].Condition }

@@ -319,8 +319,8 @@ func (p *SavedPlan) check(r *Run) error {
 	}
 	for _, name := range r.SkipChecks {
 		if p.Safeguards[skipPrefix+name] == "" {
-			return session.WithCode("stale-plan", remedy.Refuse("the saved plan of cluster %q does not allow --skip-check %s; %s", p.Cluster, name,
-				remedy.Textf("save and review a plan that skips the check: clusterctl plan %s --skip-check %s --out FILE", c.Spec.Path, name)))
+			return session.WithCode("stale-plan", remedy.With(remedy.Refuse("the saved plan of cluster %q does not allow --skip-check %s", p.Cluster, name),
+				remedy.Do("save and review a plan that skips the check").Run("clusterctl", "plan", c.Spec.Path, "--skip-check", name, "--out", "FILE")))
 		}
 	}
 	if weaker := weakened(p.Safeguards, r.safeguards()); len(weaker) > 0 {
@@ -384,13 +384,13 @@ func (p *SavedPlan) checkInspected(planned []engine.Planned) error {
 	for step := range engine.Each(planned) {
 		if kind := step.Key.Kind; step.Verb == plan.Check && (kind == resource.KindManifest || kind == resource.KindRelease) {
 			return remedy.With(fmt.Errorf("cannot compare the run with the saved plan of cluster %q, because this step's result is unknown: %s", p.Cluster, step.Describe()),
-				"when the Kubernetes API responds, run the same command again")
+				remedy.Do("when the Kubernetes API responds, run the same command again"))
 		}
 	}
 	return nil
 }
 
 func (p *SavedPlan) refuse(s *spec.Cluster, why string) error {
-	return session.WithCode("stale-plan", remedy.Refuse("the saved plan of cluster %q does not apply: %s; %s", p.Cluster, why,
-		remedy.Textf("save and review a new plan: clusterctl plan %s --out FILE", s.Path)))
+	return session.WithCode("stale-plan", remedy.With(remedy.Refuse("the saved plan of cluster %q does not apply: %s", p.Cluster, why),
+		remedy.Do("save and review a new plan").Run("clusterctl", "plan", s.Path, "--out", "FILE")))
 }

@@ -2,7 +2,6 @@ package run
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"clusterctl/phases/checks/check"
@@ -32,7 +31,7 @@ func (r *Run) Skip(name string, why error) {
 	r.use(r.Env.Cluster.Excluding(name))
 }
 
-func skipped(name string, why error) error { return fmt.Errorf("%s was skipped: %w", name, why) }
+func skipped(name string, why error) error { return finding.Skip(name, why) }
 
 // exclude continues the run without those of the hosts that the table lets it skip, and returns their names.
 func (r *Run) exclude(hosts []inventory.Host) (names []string) {

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision"
+	"clusterctl/provision/remedy"
 )
 
 // AutoscaledKind is the kind of the changes that concern the autoscaler's hosts.
@@ -73,7 +74,7 @@ func (r *Run) noteAutoscaled(ctx context.Context) {
 		} else if len(evicted) > 0 {
 			note += "; that evicts the pods of " + strings.Join(sets.List(evicted), ", ")
 		}
-		r.Notes = append(r.Notes, note)
+		r.Notes = append(r.Notes, remedy.Problem{Cause: note})
 	}
 }
 

@@ -70,12 +70,12 @@ func (s Session) CheckImpact(impact *Impact) error {
 		for _, kind := range impact.Kinds() {
 			kinds = append(kinds, string(kind))
 		}
-		return WithCode("impact-not-allowed", remedy.Refuse("--allow does not cover this: %s; %s", prose.Few(more),
-			remedy.Textf("review the plan, and pass --allow %s to apply it", strings.Join(kinds, ","))))
+		return WithCode("impact-not-allowed", remedy.With(remedy.Refuse("--allow does not cover this: %s", prose.Few(more)),
+			remedy.Do("review the plan, and pass --allow %s to apply it", strings.Join(kinds, ","))))
 	}
 	if impact.Incomplete {
-		return WithCode("impact-unknown", remedy.Refuse("cannot enforce --allow, because the impact is incomplete; %s",
-			remedy.Text("review the plan, and apply it without --allow")))
+		return WithCode("impact-unknown", remedy.With(remedy.Refuse("cannot enforce --allow, because the impact is incomplete"),
+			remedy.Do("review the plan, and apply it without --allow")))
 	}
 	return nil
 }

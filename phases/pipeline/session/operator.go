@@ -3,11 +3,11 @@ package session
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/event"
+	"clusterctl/provision/remedy"
 )
 
 // Operator is the user who has started a command.
@@ -68,6 +68,9 @@ func (s *Screen) Note(phase, text string) {
 // Warn shows a warning about the whole cluster. The cause may be nil.
 func (s *Screen) Warn(phase, text string, cause error) { s.WarnOn("", phase, text, cause) }
 
+// Advise shows a problem as a warning.
+func (s *Screen) Advise(phase string, p remedy.Problem) { s.Emit(event.About(event.Warning, phase, p)) }
+
 // WarnOn is Warn for one host.
 func (s *Screen) WarnOn(host, phase, text string, cause error) {
 	s.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: host, Text: text, Err: cause})
@@ -84,7 +87,12 @@ func (s *Screen) Phase(name, text string, do func() error) error {
 
 // Warnf prints a warning while no screen is open.
 func (s Session) Warnf(phase, format string, args ...any) {
+	s.Advise(phase, remedy.Problemf(format, args...))
+}
+
+// Advise prints a problem as a warning while no screen is open.
+func (s Session) Advise(phase string, p remedy.Problem) {
 	screen := s.OpenScreen()
 	defer screen.Close()
-	screen.Warn(phase, fmt.Sprintf(format, args...), nil)
+	screen.Advise(phase, p)
 }

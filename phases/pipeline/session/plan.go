@@ -19,13 +19,13 @@ type Plan struct {
 	Provider   []provision.Change // without the resources that stay
 	Phases     []PhaseSteps       // those that have steps
 	Actions    []Action           // the steps outside a runbook
-	Notes      []string
+	Notes      remedy.Problems
 	Warnings   []string // of the checks
 	Errors     []string // why up would refuse the plan, or could not apply all of it
 	Unfinished []pending.Operation
 	Whole      bool // every step is shown, even if many hosts have the same ones
 	// FullCommand lists every step. It is empty for runs that plan does not preview, such as a restore.
-	FullCommand remedy.Text
+	FullCommand remedy.Command
 	// Changes says what the steps change, by the key of their resource.
 	Changes map[resource.Key][]resource.Change
 }

@@ -82,7 +82,7 @@ func (r *Report) observe(e event.Event) {
 			r.wait = ""
 		case event.Wait:
 			if r.phase, r.wait = cmp.Or(e.Phase, r.phase), e.Text; e.Err != nil {
-				r.wait += ": " + remedy.Headline(e.Err.Error())
+				r.wait += ": " + remedy.Headline(e.Err)
 			}
 		}
 	})

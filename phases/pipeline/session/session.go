@@ -104,6 +104,6 @@ func (s Session) RequireOwnEtcd() error {
 	if s.Spec.Spec.Etcd.External == nil {
 		return nil
 	}
-	return remedy.Refuse("this command does not support an external etcd, which other clusters might share; %s",
-		remedy.Text("ask the etcd administrator to use etcdctl or etcdutl"))
+	return remedy.With(remedy.Refuse("this command does not support an external etcd, which other clusters might share"),
+		remedy.Do("ask the etcd administrator to use etcdctl or etcdutl"))
 }

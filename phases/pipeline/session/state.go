@@ -17,7 +17,8 @@ import (
 // NoState returns the error for a cluster that has no state.
 func (s Session) NoState() error {
 	return remedy.With(fmt.Errorf("cluster %q has no state in %v", s.Name(), s.State),
-		"if the cluster exists, restore the state from a copy or rebuild it: clusterctl state recover %[1]s; otherwise run: clusterctl up %[1]s", s.Spec.Path)
+		remedy.Do("if the cluster exists, restore the state from a copy or rebuild it").Run("clusterctl", "state", "recover", s.Spec.Path).
+			Then("otherwise run").Run("clusterctl", "up", s.Spec.Path))
 }
 
 // Keys returns the cluster's keys. It fails if the state has none, because the directory may hold only backups.

@@ -85,7 +85,7 @@ func (s Session) Admit(c *cluster.Model, row command.Command) error {
 	_, found, err := s.Consult(c, row)
 	for _, f := range found {
 		if !f.Blocks() && s.runID == "" {
-			s.Warnf("preflight", "%s", f.Text())
+			s.Advise("preflight", f.Problem())
 		}
 	}
 	return cmp.Or(err, finding.Verdict(found))

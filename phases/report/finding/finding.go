@@ -3,6 +3,7 @@ package finding
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ const (
 	Refused    = "refused" // The spec cannot be applied to this cluster.
 	StaleState = "stale-state"
 	Status     = "status"  // A problem that the status command reports.
-	Changes    = "changes" // The differences of a host with a symptom. Each clause after the first is one of them.
+	Changes    = "changes" // The differences of a host with a symptom. Each line after the first is one of them.
 )
 
 // Finding is one problem that a check found. Check and Code are stable across releases. Message and Remedy are not.
@@ -37,7 +38,7 @@ type Finding struct {
 	Subject    string // what Message is about, if it does not say so; output with a column for Host omits it
 	Message    string
 	Reported   string // the error of a program on the host, which Message quotes; may be empty
-	Remedy     remedy.Text
+	Remedy     remedy.Steps
 	Repair     *remedy.Repair // the part of the remedy that doctor lists as a step; may be nil
 	Unwaivable bool           // spec.host.ignorePreflight does not apply
 	Damage     bool           // a warning that does not block runs, but is an error in a diagnosis
@@ -45,13 +46,13 @@ type Finding struct {
 }
 
 // Refusal returns a finding that the spec cannot ignore. The subject is a host or the path of the spec.
-func Refusal(subject, message string, do remedy.Text) Finding {
+func Refusal(subject, message string, do remedy.Steps) Finding {
 	return Finding{Host: subject, Check: Refused, Severity: SeverityError, Message: message, Remedy: do}
 }
 
 // RefusalWith is Refusal with a repair, and any further advice.
-func RefusalWith(subject, message string, r *remedy.Repair, more ...remedy.Text) Finding {
-	return Refusal(subject, message, "").With(r, more...)
+func RefusalWith(subject, message string, r *remedy.Repair, more ...remedy.Steps) Finding {
+	return Refusal(subject, message, nil).With(r, more...)
 }
 
 // StableCode returns the most specific identifier of the finding.
@@ -71,13 +72,16 @@ func (f Finding) Statement() string {
 	return f.Subject + ": " + f.Message
 }
 
-// Text returns the statement followed by the remedy.
-func (f Finding) Text() string {
-	if f.Remedy == "" {
-		return f.Statement()
-	}
-	return f.Statement() + "; " + string(f.Remedy)
+// Problem returns the statement and the remedy.
+func (f Finding) Problem() remedy.Problem {
+	return remedy.Problem{Code: f.Check, Host: f.Host, Cause: f.Statement(), Steps: f.Remedy}
 }
+
+// Text returns the statement followed by the remedy.
+func (f Finding) Text() string { return f.Problem().String() }
+
+// Equal reports whether two findings are the same in every field.
+func (f Finding) Equal(other Finding) bool { return reflect.DeepEqual(f, other) }
 
 // String returns the finding as one line.
 func (f Finding) String() string {
@@ -103,7 +107,8 @@ func Ignore(findings []Finding, checks []string) []Finding {
 const SecondCluster = "second-cluster"
 
 // CopyRemedy is the advice for a machine that was cloned from a host of the cluster.
-const CopyRemedy remedy.Text = "shut down the copy, because it has the original's credentials; to add a host, install its operating system afresh, or clone a machine that has never been in a cluster"
+var CopyRemedy = remedy.Do("shut down the copy, because it has the original's credentials").
+	Then("to add a host, install its operating system afresh, or clone a machine that has never been in a cluster")
 
 // Names of findings that report on a run. They block nothing, so the spec cannot ignore them.
 const (

@@ -46,16 +46,17 @@ const AnyControlPlane = "*"
 func SymptomOf(layer Layer) Scope { return Scope{Layer: layer, Symptom: true} }
 
 // With returns the finding with a repair, which may be nil. Further advice follows it in the remedy.
-func (f Finding) With(r *remedy.Repair, more ...remedy.Text) Finding {
-	f.Repair, f.Remedy = r, remedy.Join(append([]remedy.Text{r.Text()}, more...)...)
+func (f Finding) With(r *remedy.Repair, more ...remedy.Steps) Finding {
+	f.Repair, f.Remedy = r, remedy.Join(append([]remedy.Steps{r.Steps()}, more...)...)
 	return f
 }
 
 // WithError appends the cause of an error to the message, and takes over its remedy.
 func (f Finding) WithError(err error) Finding {
-	f.Message += remedy.Cause(err)
+	problem := remedy.Explain(err).Merge()
+	f.Message, f.Remedy = f.Message+problem.Cause, problem.Steps.Or(f.Remedy)
 	if advice, ok := errors.AsType[*remedy.Error](err); ok {
-		f.Remedy, f.Repair = advice.Remedy, advice.Repair
+		f.Repair = advice.Repair
 	}
 	return f
 }

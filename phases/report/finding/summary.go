@@ -4,14 +4,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"clusterctl/provision/remedy"
 )
 
-// Summary names each failed check and its hosts, for output that has already shown the findings.
-func (e *Error) Summary() string {
+// Summarize names each failed check and its hosts, for output that has already shown the findings.
+func Summarize(findings []Finding) (out remedy.Problems) {
 	const mostHosts = 5
-	var checks, lines []string
+	var checks []string
 	hosts := map[string][]string{}
-	for _, f := range e.Findings {
+	for _, f := range findings {
 		if f.Blocks() && !slices.Contains(checks, f.Check) {
 			checks = append(checks, f.Check)
 		}
@@ -27,7 +29,17 @@ func (e *Error) Summary() string {
 		case len(names) > 0:
 			line += " on " + strings.Join(names, ", ")
 		}
-		lines = append(lines, line+" (see above)")
+		out = append(out, remedy.Problem{Cause: line + " (see above)"})
 	}
-	return strings.Join(lines, "\n")
+	return out
+}
+
+// Skipped is the code of the problem that Skip returns.
+const Skipped = "skipped"
+
+// Skip returns the error of a run that has left out a host.
+func Skip(host string, why error) error {
+	problem := remedy.Explain(why).Merge()
+	problem.Code, problem.Host, problem.Cause = Skipped, host, host+" was skipped: "+problem.Cause
+	return remedy.Reword(why, remedy.Problems{problem})
 }

@@ -18,7 +18,7 @@ const (
 // Verdict returns nil if no finding blocks. Refusals are returned as a *remedy.RefusedError and other errors as an *Error.
 // A stale state is returned alone, because the other findings were derived from that state.
 func Verdict(findings []Finding) error {
-	var refusals []string
+	var refusals remedy.Problems
 	var stale, failed []Finding
 	for _, f := range findings {
 		switch {
@@ -26,7 +26,7 @@ func Verdict(findings []Finding) error {
 		case f.Check == StaleState:
 			stale = append(stale, f)
 		case f.IsRefusal():
-			refusals = append(refusals, f.Host+": "+f.Text())
+			refusals = append(refusals, remedy.Problem{Context: f.Host + ": ", Cause: f.Statement(), Steps: f.Remedy})
 		default:
 			failed = append(failed, f)
 		}
@@ -48,8 +48,10 @@ func Verdict(findings []Finding) error {
 type Error struct{ Findings []Finding }
 
 // Error returns one line for each finding that blocks.
-func (e *Error) Error() string {
-	var lines []string
+func (e *Error) Error() string { return e.Explain().Error() }
+
+// Explain returns a problem for each finding that blocks.
+func (e *Error) Explain() (out remedy.Problems) {
 	for _, f := range e.Findings {
 		if !f.Blocks() {
 			continue
@@ -58,9 +60,11 @@ func (e *Error) Error() string {
 		if f.Host != "" {
 			where = " on " + f.Host
 		}
-		lines = append(lines, fmt.Sprintf("the %q check failed%s: %s", f.Check, where, strings.Join(strings.Fields(f.Text()), " ")))
+		p := f.Problem()
+		p.Cause = fmt.Sprintf("the %q check failed%s: %s", f.Check, where, strings.Join(strings.Fields(p.Cause), " "))
+		out = append(out, p)
 	}
-	return strings.Join(lines, "\n")
+	return out
 }
 
 // ExitCode returns 5 for a stale state, 4 if the only problem is access to hosts, and 1 otherwise.

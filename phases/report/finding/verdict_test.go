@@ -4,10 +4,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"clusterctl/provision/remedy"
 )
 
 func TestVerdict(t *testing.T) {
-	unreachable := Finding{Host: "w1", Check: "reachable", Severity: SeverityError, Message: "no route", Remedy: "look"}
+	unreachable := Finding{Host: "w1", Check: "reachable", Severity: SeverityError, Message: "no route", Remedy: remedy.Do("look")}
 	noRoot := Finding{Host: "w2", Check: "privilege", Severity: SeverityError, Message: "no root"}
 	full := Finding{Host: "w3", Check: "disk", Severity: SeverityError, Message: "full"}
 	warned := Finding{Host: "w4", Check: "cpus", Severity: SeverityWarning, Message: "slow"}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"clusterctl/provision/event"
+	"clusterctl/provision/remedy"
 )
 
 // Output is the output of a user's command as part of an error. It is printed, but never stored: the command may have
@@ -12,21 +13,12 @@ type Output string
 
 func (o Output) Error() string { return string(o) }
 
-// filteredError has another text than the error that it wraps.
-type filteredError struct {
-	error
-	text string
-}
-
-func (e *filteredError) Error() string { return e.text }
-func (e *filteredError) Unwrap() error { return e.error }
-
 // Error returns err with its text passed through Message.
 func (f *Filter) Error(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &filteredError{err, f.Message(err.Error())}
+	return remedy.Reword(err, remedy.Explain(err).Map(f.Message))
 }
 
 // Stored returns err as it may be kept for good: without any Output, and passed through Text.
@@ -34,7 +26,13 @@ func (f *Filter) Stored(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &filteredError{err, f.Text(withoutOutput(err.Error(), err))}
+	var lines []string
+	for _, p := range remedy.Explain(err) { // Readers of the journal take the first line as the cause.
+		if lines = append(lines, p.Statement()); len(p.Steps) > 0 {
+			lines = append(lines, p.Steps.String())
+		}
+	}
+	return remedy.Reword(err, remedy.Notes(f.Text(withoutOutput(strings.Join(lines, "\n"), err))))
 }
 
 func withoutOutput(text string, err error) string {
@@ -54,7 +52,7 @@ func withoutOutput(text string, err error) string {
 // Events returns a sink that filters the text and the error of each event.
 func (f *Filter) Events(to event.Sink) event.Sink {
 	return event.Func(func(e event.Event) {
-		e.Text, e.Err = f.Message(e.Text), f.Error(e.Err)
+		e.Text, e.Steps, e.Err = f.Message(e.Text), e.Steps.Map(f.Message), f.Error(e.Err)
 		to.Emit(e)
 	})
 }

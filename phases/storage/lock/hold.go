@@ -113,7 +113,7 @@ func (h *hold) refused() error {
 		_ = json.NewDecoder(bytes.NewReader(h.said.first())).Decode(&who) // zero while it is being written
 		return &state.LockedError{Path: h.host, OnHost: true, Holder: who}
 	case ok && exit.Code == codeNoProgram:
-		return remedy.With(fmt.Errorf("cannot acquire the lock on %s: the flock or timeout command is missing on the host: %s", h.host, exit.Said()), "install util-linux and coreutils on the host")
+		return remedy.With(fmt.Errorf("cannot acquire the lock on %s: the flock or timeout command is missing on the host: %s", h.host, exit.Said()), remedy.Do("install util-linux and coreutils on the host"))
 	case ok:
 		return fmt.Errorf("cannot acquire the lock on %s: exit code %d: %s", h.host, exit.Code, exit.Said())
 	case h.err == nil:

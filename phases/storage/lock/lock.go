@@ -92,16 +92,19 @@ type Held struct {
 type LostError struct{ Err error }
 
 // Error says what became of the lock, and what to do next.
-func (e *LostError) Error() string {
+func (e *LostError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *LostError) Explain() remedy.Problems {
 	if errors.Is(e.Err, errTaken) {
-		return fmt.Sprintf("%v and stopped; %s", e.Err,
-			remedy.Text("make sure that no other run is changing the cluster; then run the same command again to continue"))
+		return remedy.Problems{remedy.Problemf("%v and stopped", e.Err).
+			With(remedy.Do("make sure that no other run is changing the cluster").Then("then run the same command again to continue"))}
 	}
-	again := remedy.Text("when the connection is restored, run the same command again to continue")
+	again := remedy.Do("when the connection is restored, run the same command again to continue")
 	if errors.Is(e.Err, errNotReacquired) {
-		return fmt.Sprintf("the run stopped because %v; %s", e.Err, again)
+		return remedy.Problems{remedy.Problemf("the run stopped because %v", e.Err).With(again)}
 	}
-	return fmt.Sprintf("the connection to the control plane was lost, so the run stopped: %v; losing this connection does not stop the cluster; %s", e.Err, again)
+	return remedy.Problems{remedy.Problemf("the connection to the control plane was lost, so the run stopped: %v; losing this connection does not stop the cluster", e.Err).With(again)}
 }
 
 // ExitCode is what the program ends with, whatever else went wrong over a link that is gone.

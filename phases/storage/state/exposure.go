@@ -14,7 +14,7 @@ const leakedState = "state"
 // Exposure is the reason why keys or a snapshot are not written: others could read them.
 type Exposure struct {
 	Message string
-	Remedy  remedy.Text
+	Remedy  remedy.Steps
 }
 
 // Err returns the refusal, or nil for a nil Exposure.
@@ -22,7 +22,7 @@ func (e *Exposure) Err() error {
 	if e == nil {
 		return nil
 	}
-	return remedy.Refuse("%s; %s", e.Message, e.Remedy)
+	return remedy.With(remedy.Refuse("%s", e.Message), e.Remedy)
 }
 
 // Exposure returns nil if secret data may be written to a bucket. A nil bucket stands for this machine.
@@ -30,10 +30,10 @@ func (s Sealed) Exposure(data string, bucket any) *Exposure {
 	switch {
 	case slices.ContainsFunc(s.Names, spec.IsPublishedRecipient):
 		return &Exposure{"spec.state.ageRecipients has a test key whose private key is published (it ends in Z6isGN), so anyone could decrypt " + data,
-			"replace it with a public key from age-keygen (docs/guides/state.md)"}
+			remedy.Do("replace it with a public key from age-keygen (docs/guides/state.md)")}
 	case bucket != nil && !s.on() && !s.Unencrypted:
 		return &Exposure{fmt.Sprintf("%s would be stored in %v without encryption", data, bucket),
-			"set spec.state.ageRecipients (docs/guides/state.md), or set spec.state.unencrypted: true"}
+			remedy.Do("set spec.state.ageRecipients (docs/guides/state.md), or set spec.state.unencrypted: true")}
 	}
 	return nil
 }

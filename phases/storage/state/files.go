@@ -175,7 +175,7 @@ func (d *Dir) readJSON(name string, v any) (bool, error) {
 		}
 	}
 	if err != nil {
-		return false, remedy.With(fmt.Errorf("%s is damaged: %w", d.file(name), err), "restore it from a backup")
+		return false, remedy.With(fmt.Errorf("%s is damaged: %w", d.file(name), err), remedy.Do("restore it from a backup"))
 	}
 	return true, nil
 }
@@ -185,9 +185,12 @@ type ChangedError struct {
 	File string // for people: a path, or an address in a bucket
 }
 
-func (e *ChangedError) Error() string {
-	return fmt.Sprintf("another clusterctl process changed %s while this command was running; %s", e.File,
-		remedy.Text("run the same command again"))
+func (e *ChangedError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *ChangedError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("another clusterctl process changed %s while this command was running", e.File).
+		With(remedy.Do("run the same command again"))}
 }
 
 // ExitCode is what the program ends with: the same as for a lock that another run holds.

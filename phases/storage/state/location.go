@@ -2,8 +2,6 @@ package state
 
 import (
 	"cmp"
-	"fmt"
-	"time"
 
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
@@ -64,8 +62,8 @@ func (d *Dir) CheckLocation() error {
 	}
 	duplicate, err := d.hasLocalKeys()
 	if duplicate {
-		d.Events.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Text: fmt.Sprintf("%s holds cluster keys, but clusterctl uses the state in %v; %s",
-			d.path, d, remedy.Text("compare the two and delete the local copy: clusterctl state migrate SPEC"))})
+		d.Events.Emit(event.About(event.Warning, "", remedy.Problemf("%s holds cluster keys, but clusterctl uses the state in %v",
+			d.path, d).With(remedy.Do("compare the two and delete the local copy").Run("clusterctl", "state", "migrate", "SPEC"))))
 	}
 	return err
 }
@@ -81,17 +79,17 @@ func (d *Dir) misplaced() error {
 		if found, err := d.reopened().readJSON(movedName, &moved); err != nil || !found {
 			return err
 		}
-		return remedy.Refuse("the cluster state was moved from %v to %s; %s", d, cmp.Or(moved.To, "a local state directory"),
-			remedy.Textf("update spec.state to the new location; if that cluster no longer exists, delete %s", d.where(movedName)))
+		return remedy.With(remedy.Refuse("the cluster state was moved from %v to %q", d, cmp.Or(moved.To, "a local state directory")),
+			remedy.Do("update spec.state to the new location").Then("if that cluster no longer exists, delete %s", d.where(movedName)))
 	}
 	if !found {
 		return nil
 	}
-	advice := remedy.Text("move it: clusterctl state migrate SPEC")
+	advice := remedy.Do("move it").Run("clusterctl", "state", "migrate", "SPEC")
 	if forwarded, _ := d.Local().readJSON(movedName, &moved); forwarded && moved.To == from {
-		advice += "; " + remedy.Textf("if that state no longer exists, delete %s", d.file(movedName))
+		advice = advice.Then("if that state no longer exists, delete %s", d.file(movedName))
 	}
-	return remedy.Refuse("the spec stores the cluster state in %v, but the state is still in %s; %s", d, cmp.Or(from, d.path), advice)
+	return remedy.With(remedy.Refuse("the spec stores the cluster state in %v, but the state is still in %s", d, cmp.Or(from, d.path)), advice)
 }
 
 // PreviousLocation returns the URL of a state that has yet to move here, or whose move has not finished. The URL of the

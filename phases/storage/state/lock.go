@@ -44,15 +44,18 @@ type LockedError struct {
 	Holder Holder // zero when it could not be read
 }
 
-func (e *LockedError) Error() string {
-	return fmt.Sprintf("%s is locked by %s; %s", e.Path, e.Holder, e.remedy())
+func (e *LockedError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *LockedError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("%s is locked by %s", e.Path, e.Holder).With(e.remedy())}
 }
 
-func (e *LockedError) remedy() remedy.Text {
+func (e *LockedError) remedy() remedy.Steps {
 	if e.OnHost {
-		return "wait for that run to finish, or release the lock: clusterctl unlock SPEC"
+		return remedy.Do("wait for that run to finish, or release the lock").Run("clusterctl", "unlock", "SPEC")
 	}
-	return "wait for that run to finish, or stop its process to release the lock"
+	return remedy.Do("wait for that run to finish, or stop its process to release the lock")
 }
 
 // ExitCode is what the program ends with.

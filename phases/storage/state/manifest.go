@@ -100,8 +100,8 @@ func (d *Dir) authenticate() error {
 		d.signed = []*signedSet{state, hostKeys}
 	}
 	if problem := d.problem(); problem != "" && !d.AllowUnverified {
-		return remedy.Refuse("%s; %s", problem, remedy.Text("if you have upgraded clusterctl, changed spec.state.ageRecipients or edited the state, "+
-			"review and sign it: clusterctl state trust SPEC; otherwise check who has written the state, and restore a trusted copy"))
+		return remedy.With(remedy.Refuse("%s", problem), remedy.Do("if you have upgraded clusterctl, changed spec.state.ageRecipients or edited the state, review and sign it").Run("clusterctl", "state", "trust", "SPEC").
+			Then("otherwise check who has written the state, and restore a trusted copy"))
 	}
 	return nil
 }
@@ -236,7 +236,7 @@ func (d *Dir) publish(s *signedSet, files map[string][]string) error {
 }
 
 func cannotSign(err error) error {
-	return remedy.With(fmt.Errorf("cannot sign the cluster state: %w", err), "set CLUSTERCTL_AGE_IDENTITY to the private key of a recipient in spec.state.ageRecipients")
+	return remedy.With(fmt.Errorf("cannot sign the cluster state: %w", err), remedy.Do("set CLUSTERCTL_AGE_IDENTITY to the private key of a recipient in spec.state.ageRecipients"))
 }
 
 // cosign adds this run's signatures to the files as it has read them. The state then stays valid without its other signers.

@@ -68,8 +68,9 @@ func (m Migration) transfer(ctx context.Context, source contents) error {
 	}
 	superseded := target.keys != nil && (m.KeepDestination || record.Verified == source.digest())
 	if target.keys != nil && !superseded && !target.subsetOf(source) {
-		return remedy.Refuse("%v and %v hold different versions of the cluster state, so neither was changed; %s", m.From, m.To,
-			remedy.Text("if the destination is current, delete the other version: clusterctl state migrate SPEC --keep-destination; otherwise migrate to an empty location"))
+		return remedy.With(remedy.Refuse("%v and %v hold different versions of the cluster state, so neither was changed", m.From, m.To),
+			remedy.Do("if the destination is current, delete the other version").Run("clusterctl", "state", "migrate", "SPEC", "--keep-destination").
+				Then("otherwise migrate to an empty location"))
 	}
 	keys, err := m.To.storedKeys(source.keys)
 	if err != nil {
@@ -109,8 +110,8 @@ func (m Migration) checkCluster(source, target contents, record migrationRecord)
 	if owner == source.clusterUID || owner == "" && target.subsetOf(source) {
 		return nil
 	}
-	return remedy.Refuse("%v already holds the state of another cluster, so nothing was changed; %s", m.To,
-		remedy.Text("choose a location that no other cluster uses, such as another spec.state.s3.prefix"))
+	return remedy.With(remedy.Refuse("%v already holds the state of another cluster, so nothing was changed", m.To),
+		remedy.Do("choose a location that no other cluster uses, such as another spec.state.s3.prefix"))
 }
 
 // claim records the migration at the destination. If the record appears at the source too, both addresses lead to the
@@ -197,9 +198,9 @@ func (m Migration) MissingSource() error {
 	}
 	missing := fmt.Errorf("there is no cluster state in %v", m.From)
 	if moved.To != "" && moved.To != m.To.URL {
-		return remedy.With(missing, "it was moved again, so name its new location: clusterctl state migrate SPEC --from %s", remedy.Word(moved.To))
+		return remedy.With(missing, remedy.Do("it was moved again, so name its new location").Run("clusterctl", "state", "migrate", "SPEC", "--from", moved.To))
 	}
-	return remedy.With(missing, "run the command on the machine that has the state, or name its bucket with --from")
+	return remedy.With(missing, remedy.Do("run the command on the machine that has the state, or name its bucket with --from"))
 }
 
 // forwardTo records where the state of this location went.
@@ -310,7 +311,7 @@ func (d *Dir) storedKeys(keys []byte) ([]byte, error) {
 	}
 	if _, err := d.Sealed.open(sealed); err != nil {
 		return nil, remedy.With(fmt.Errorf("cannot verify the encrypted state, so nothing was changed: %w", err),
-			"set CLUSTERCTL_AGE_IDENTITY to the private key of a recipient in spec.state.ageRecipients")
+			remedy.Do("set CLUSTERCTL_AGE_IDENTITY to the private key of a recipient in spec.state.ageRecipients"))
 	}
 	return sealed, nil
 }

@@ -21,7 +21,7 @@ func IsResumed(flag string) bool {
 func (r Rollout) Command(specPath string) remedy.Command {
 	words := remedy.Split(r.Resume)
 	if i := slices.Index(words, SpecPlaceholder); i >= 0 {
-		words[i] = remedy.Clusterctl("", specPath)[1] // The path may be quoted.
+		words[i] = specPath
 	}
 	return words
 }
@@ -32,7 +32,6 @@ var resumable = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|adopt
 // inert returns an entry as it may be shown. Anyone who can write the state can write the journal, so its text must not
 // become a suggested command.
 func (e Entry) inert() Entry {
-	e.Run, e.Command, e.Rollout.PauseAfter = remedy.Quote(e.Run), remedy.Quote(e.Command), remedy.Quote(e.Rollout.PauseAfter)
 	e.Rollout.Resume = checkedResume(e.Rollout.Resume)
 	return e
 }

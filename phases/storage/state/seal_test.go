@@ -103,7 +103,7 @@ func TestAKeyThatDoesNotOpenIsNoDamage(t *testing.T) {
 	check(t, d.SaveSecrets(newSecrets(t)))
 	d = reopen(d)
 	d.Sealed.Identities = func() ([]age.Identity, error) {
-		return nil, remedy.With(errors.New("wrong passphrase"), "type it again")
+		return nil, remedy.With(errors.New("wrong passphrase"), remedy.Do("type it again"))
 	}
 	_, found, err := d.Secrets()
 	if want := "cannot open " + d.file(sealedName) + ": wrong passphrase; type it again"; found || err == nil || err.Error() != want {

@@ -85,7 +85,7 @@ func (d *Dir) open(sealed []byte) ([]byte, error) {
 }
 
 func damaged(file string, err error) error {
-	return remedy.With(fmt.Errorf("%s is damaged (%w), so the cluster's keys cannot be read", file, err), "restore it from a backup")
+	return remedy.With(fmt.Errorf("%s is damaged (%w), so the cluster's keys cannot be read", file, err), remedy.Do("restore it from a backup"))
 }
 
 func (d *Dir) cannotOpen(err error) error {
@@ -95,9 +95,9 @@ func (d *Dir) cannotOpen(err error) error {
 	if _, locked := errors.AsType[*SealedError](err); locked {
 		readers, _, _ := d.read(readersName) // only for the message
 		if _, kept, _ := d.read(sealedName + previousSuffix); kept {
-			err = remedy.With(err, "if the last change of recipients was a mistake, use the copy in %s (docs/guides/state.md)", d.PreviousKeys())
+			err = remedy.With(err, remedy.Do("if the last change of recipients was a mistake, use the copy in %s (docs/guides/state.md)", d.PreviousKeys()))
 		}
-		return remedy.With(fmt.Errorf("cannot open %s: %w", d.where(sealedName), err), "set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n%s", bytes.TrimSpace(readers))
+		return remedy.With(fmt.Errorf("cannot open %s: %w", d.where(sealedName), err), remedy.Do("set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n%s", bytes.TrimSpace(readers)))
 	}
 	return damaged(d.where(sealedName), err)
 }

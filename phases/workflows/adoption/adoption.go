@@ -43,10 +43,10 @@ func conversion(s session.Session) run.Intent {
 	return run.Intent{
 		Command: command.Adopt, Adoption: cluster.Convert, Runbook: phases.Adopt(),
 		Question: fmt.Sprintf("Take over cluster %q from kubeadm?", s.Name()),
-		Notes: []string{
+		Notes: remedy.Notes(
 			"the adoption starts with an etcd snapshot; pods keep running, and each host keeps its containerd until the adoption is finalized",
 			"the CAs and the service account key stay the same; their files may be written in another encoding",
-		},
+		),
 		Complete: recording(func(a state.Adoption) *state.Adoption { return a.At(state.Converted) }),
 	}
 }
@@ -60,10 +60,10 @@ func Finalize(ctx context.Context, s session.Session) (*run.Result, error) {
 	return run.Reconcile(ctx, s, run.Intent{
 		Command: command.Adopt, Adoption: cluster.Finalize, Runbook: phases.Finalize(),
 		Question: fmt.Sprintf("Finalize the adoption of cluster %q? It cannot return to kubeadm afterwards.", s.Name()),
-		Notes: []string{
+		Notes: remedy.Notes(
 			"each component restarts without kubeadm's files before they are deleted; with one control-plane host, the API is down while etcd and the API server restart",
 			"your own static pods restart, because they move to clusterctl's directory",
-		},
+		),
 		Check: compareBeforeFinalizing, Complete: recording(func(state.Adoption) *state.Adoption { return nil }),
 	})
 }
@@ -84,7 +84,7 @@ func RollBack(ctx context.Context, s session.Session) (backups string, err error
 	r, err := run.Inspect(ctx, s, run.Intent{
 		Command: command.Adopt, Adoption: cluster.RollBack, Runbook: phases.RollBack(), WithoutBundle: true,
 		Question: fmt.Sprintf("Return cluster %q to kubeadm?", s.Name()),
-		Notes:    []string{"at the end, clusterctl deletes its role bindings, its node labels and the cluster state; it keeps the state's etcd backups"},
+		Notes:    remedy.Notes("at the end, clusterctl deletes its role bindings, its node labels and the cluster state; it keeps the state's etcd backups"),
 		Check:    noteCreatedObjects,
 		Complete: func(ctx context.Context, r *run.Run) (_ *run.Result, err error) {
 			if len(r.Skipped) > 0 {
@@ -101,7 +101,7 @@ func RollBack(ctx context.Context, s session.Session) (backups string, err error
 		_, err = r.Execute(ctx)
 	}
 	if now, _, _ := s.State.Identity(); err != nil && ctx.Err() == nil && now.Adoption != nil && now.Adoption.Stage == state.RollingBack {
-		err = errors.Join(err, remedy.With(errors.New("the rollback is unfinished"), "%s", pending.CloseAdoption(*now.Adoption, s.Spec.Path)))
+		err = errors.Join(err, remedy.With(errors.New("the rollback is unfinished"), pending.CloseAdoption(*now.Adoption, s.Spec.Path)))
 	}
 	return backups, err
 }
@@ -110,13 +110,13 @@ func RollBack(ctx context.Context, s session.Session) (backups string, err error
 func requireStage(s session.Session, id state.Identity, action string, stages ...state.AdoptionStage) error {
 	switch a := id.Adoption; {
 	case a == nil && id.AdoptionFinalized:
-		return remedy.Refuse("cannot %s: the adoption of cluster %s is final; %s", action, s.Name(),
-			remedy.Textf("to apply changes to the spec: clusterctl up %s", s.Spec.Path))
+		return remedy.With(remedy.Refuse("cannot %s: the adoption of cluster %s is final", action, s.Name()),
+			remedy.Do("to apply changes to the spec").Run("clusterctl", "up", s.Spec.Path))
 	case a == nil:
-		return remedy.Refuse("cannot %s: cluster %s has no open adoption; %s", action, s.Name(),
-			remedy.Textf("to see which tool manages its hosts: clusterctl plan %s", s.Spec.Path))
+		return remedy.With(remedy.Refuse("cannot %s: cluster %s has no open adoption", action, s.Name()),
+			remedy.Do("to see which tool manages its hosts").Run("clusterctl", "plan", s.Spec.Path))
 	case !slices.Contains(stages, a.Stage):
-		return remedy.Refuse("cannot %s at the stage %q; %s", action, a.Stage, pending.CloseAdoption(*a, s.Spec.Path))
+		return remedy.With(remedy.Refuse("cannot %s at the stage %q", action, a.Stage), pending.CloseAdoption(*a, s.Spec.Path))
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ import (
 // The run then compares the cluster with the spec when it plans, and with its converted state at the end.
 func readKubeadm(ctx context.Context, s session.Session, intent *run.Intent) error {
 	if s.Spec.Spec.Provider.SSH == nil {
-		return remedy.Refuse("%s: only clusters on existing hosts can be adopted; %s", s.Spec.Path, remedy.Text("generate the spec: clusterctl spec import FILE --host ADDRESS"))
+		return remedy.With(remedy.Refuse("%s: only clusters on existing hosts can be adopted", s.Spec.Path), remedy.Do("generate the spec").Run("clusterctl", "spec", "import", "FILE", "--host", "ADDRESS"))
 	}
 	if s.SpecError != nil {
 		return s.SpecError
@@ -119,7 +119,7 @@ func compareAfterConverting(ctx context.Context, r *run.Run, imported kubeadm.Re
 	}
 	for _, f := range found {
 		if !f.Blocks() {
-			r.Screen.Warn("verify", f.Host+": "+f.Text(), nil)
+			r.Screen.Advise("verify", remedy.Problemf("%s: %s", f.Host, f.Statement()).With(f.Remedy))
 		}
 	}
 	return finding.Verdict(found)

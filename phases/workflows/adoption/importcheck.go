@@ -14,13 +14,14 @@ import (
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/report/finding"
+	"clusterctl/provision/remedy"
 )
 
 // CheckImport plans the adoption of a cluster that was just imported, and returns the blockers and the warnings about
 // files that the translation cannot see. It changes nothing. Without a bundle, it warns about the checks that it omits.
 func CheckImport(ctx context.Context, s session.Session, imported kubeadm.Result) ([]finding.Finding, error) {
 	if _, used, err := s.State.Identity(); err != nil || used {
-		return []finding.Finding{{Check: kubeadm.Check, Severity: finding.SeverityError, Remedy: "import the cluster with another --name, or into another directory",
+		return []finding.Finding{{Check: kubeadm.Check, Severity: finding.SeverityError, Remedy: remedy.Do("import the cluster with another --name, or into another directory"),
 			Message: fmt.Sprintf("the spec's directory already has the state of a cluster named %s", s.Name())}}, err
 	}
 	inv, err := s.Inventory(ctx)
@@ -46,7 +47,7 @@ func CheckImport(ctx context.Context, s session.Session, imported kubeadm.Result
 	}
 	r.Close()
 	found := slices.DeleteFunc(slices.Concat(r.Refusals, r.Findings), func(f finding.Finding) bool {
-		return slices.Contains(imported.Findings, f) || !f.Blocks() && !slices.Contains([]string{check.KubeadmFiles, check.Ownership, check.SpecFiles}, f.Code)
+		return slices.ContainsFunc(imported.Findings, f.Equal) || !f.Blocks() && !slices.Contains([]string{check.KubeadmFiles, check.Ownership, check.SpecFiles}, f.Code)
 	})
 	for i, f := range found {
 		if f.IsRefusal() { // Every blocker of an import has the same exit code.

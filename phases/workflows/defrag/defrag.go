@@ -51,7 +51,7 @@ func Defragment(ctx context.Context, e *engine.Env, members []etcdapi.Health, to
 				return out, err
 			}
 			if err != nil {
-				return out, remedy.With(err, "run the same command again to continue")
+				return out, remedy.With(err, remedy.Do("run the same command again to continue"))
 			}
 			s.After = after
 		}
@@ -72,7 +72,7 @@ func due(e *engine.Env, members []etcdapi.Health) ([]etcdapi.Health, error) {
 func requireAll(e *engine.Env, members []etcdapi.Health) error {
 	if i := slices.IndexFunc(members, isDead); i >= 0 {
 		return remedy.With(fmt.Errorf("%s: the etcd member is unreachable; defragmenting now could break quorum, because it pauses each member in turn", members[i].Name),
-			"recover the unreachable member first: clusterctl up %s", e.Cluster.Spec.Path)
+			remedy.Do("recover the unreachable member first").Run("clusterctl", "up", e.Cluster.Spec.Path))
 	}
 	return nil
 }
@@ -118,13 +118,13 @@ func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event
 		out = append(out, Saved{m.Name, m.Bytes, after})
 	}
 	if len(out) == 0 {
-		return nil, remedy.With(errors.Join(failed...), "run the same command again to continue")
+		return nil, remedy.With(errors.Join(failed...), remedy.Do("run the same command again to continue"))
 	}
 	if err := onMember(ctx, e, out[0].Member, etcdapi.Disarm); err != nil || len(failed) == 0 {
 		return out, err
 	}
 	return out, remedy.With(fmt.Errorf("some members were not defragmented, but etcd accepts writes again; %w", errors.Join(failed...)),
-		"replace any failed member: clusterctl replace %s HOST; then defragment again before etcd fills up", e.Cluster.Spec.Path)
+		remedy.Do("replace any failed member").Run("clusterctl", "replace", e.Cluster.Spec.Path, "HOST").Then("then defragment again before etcd fills up"))
 }
 
 // onMember has a member do something that takes as long as its database is large.

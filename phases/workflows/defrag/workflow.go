@@ -11,6 +11,7 @@ import (
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/troubleshoot"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // Run defragments the members under the lock. A member does not serve meanwhile, so a single one needs a confirmation.
@@ -75,7 +76,7 @@ func preview(ctx context.Context, s session.Session, inv inventory.Inventory) (s
 			plan.Actions = append(plan.Actions, session.Action{Phase: "defrag", Host: m.Name, Verb: "defragment", Kind: "etcd", Title: "database", Why: unused(m)})
 		}
 		if slices.ContainsFunc(members, isFull) {
-			plan.Notes = []string{"etcd is full, so the command also compacts its history and clears the NOSPACE alarm"}
+			plan.Notes = remedy.Notes("etcd is full, so the command also compacts its history and clears the NOSPACE alarm")
 		}
 		if len(members) > 0 && len(inv.Members()) == 1 {
 			plan.Impact = &session.Impact{APIDowntime: []string{"the only etcd member is defragmented"}}

@@ -46,9 +46,9 @@ func cleanUp(ctx context.Context, r *run.Run, forget []string) error {
 	if err == nil {
 		return nil
 	}
-	do := remedy.Text("fix the error and run \"down\" again")
+	do := remedy.Do("fix the error and run \"down\" again")
 	if away, ok := errors.AsType[*host.UnreachableError](err); ok {
-		do = remedy.Textf("fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down %s --forget %s", r.Spec.Path, away.Host)
+		do = remedy.Do("fix the error and run \"down\" again, or, if the host no longer exists").Run("clusterctl", "down", r.Spec.Path, "--forget", away.Host)
 	}
 	err = fmt.Errorf("%w\nthe cluster is not fully deleted, so its keys and state are kept", err)
 	if slices.Sort(clean); len(clean) > 0 {
@@ -56,7 +56,7 @@ func cleanUp(ctx context.Context, r *run.Run, forget []string) error {
 	}
 	rest := e.Cluster.Known()
 	rest.Hosts = slices.DeleteFunc(rest.Hosts, func(h inventory.Host) bool { return gone[h.Name] || slices.Contains(clean, h.Name) })
-	return errors.Join(fmt.Errorf("%w; %s", err, do), r.State.SaveInventory(rest))
+	return errors.Join(remedy.With(fmt.Errorf("%w", err), do), r.State.SaveInventory(rest))
 }
 
 // forgotten returns the hosts that are not cleaned up: those that were named and are unreachable, and those that an

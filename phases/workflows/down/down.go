@@ -97,8 +97,8 @@ func keepUploadsRestorable(s session.Session) error {
 	if err == nil {
 		return nil
 	}
-	return remedy.Refuse("cannot make sure that the backups in %v can be restored: %v; %s", s.Copies, err,
-		remedy.Textf("to delete the cluster and its keys anyway: clusterctl down %s --abandon-backups", s.Spec.Path))
+	return remedy.With(remedy.Refuse("cannot make sure that the backups in %v can be restored: %v", s.Copies, err),
+		remedy.Do("to delete the cluster and its keys anyway").Run("clusterctl", "down", s.Spec.Path, "--abandon-backups"))
 }
 
 // destroy has Kubernetes delete its cloud resources, and then has the provider delete the machines.
@@ -126,6 +126,6 @@ func warnOfLeftovers(dir *state.Dir, screen *session.Screen) {
 		screen.Warn("hosts", "cannot list the cloud resources that Kubernetes created", err)
 	}
 	for _, text := range created {
-		screen.Warn("hosts", fmt.Sprintf("%s might be left behind; %s", text, remedy.Text("delete it in the cloud if it still exists")), nil)
+		screen.Warn("hosts", fmt.Sprintf("%s might be left behind; %s", text, remedy.Do("delete it in the cloud if it still exists")), nil)
 	}
 }

@@ -52,12 +52,12 @@ func planDeletion(ctx context.Context, s session.Session) (session.Plan, error) 
 	})
 	plan.Provider = append(changes, provision.Change{Verb: provision.Delete, Kind: "state", Name: s.State.String(), Detail: held})
 	if e := s.Spec.Spec.Etcd.External; e != nil {
-		plan.Notes = []string{fmt.Sprintf("the cluster's data remains in the external etcd under the key prefix \"%s/\"; %s", e.Prefix,
-			remedy.Textf("to delete it: etcdctl del --prefix %s/", e.Prefix))}
+		plan.Notes = remedy.Problems{remedy.Problemf("the cluster's data remains in the external etcd under the key prefix \"%s/\"", e.Prefix).
+			With(remedy.Do("to delete it").Run("etcdctl", "del", "--prefix", e.Prefix+"/"))}
 	}
 	if unlisted != nil {
 		s.Log.Warn("list the PVCs", "error", unlisted)
-		plan.Notes = append(plan.Notes, "the cluster's PVCs are deleted too, but they are not listed, because the Kubernetes API did not respond")
+		plan.Notes = append(plan.Notes, remedy.Problem{Cause: "the cluster's PVCs are deleted too, but they are not listed, because the Kubernetes API did not respond"})
 	}
 	return plan, nil
 }
@@ -98,7 +98,7 @@ func requireVacantHosts(ctx context.Context, s session.Session) error {
 		return err
 	})
 	if err != nil {
-		return remedy.With(fmt.Errorf("cannot delete cluster %s: its state is missing from %v\n%w", s.Name(), s.State, err), "restore the cluster state from a copy, and run \"down\" again")
+		return remedy.With(fmt.Errorf("cannot delete cluster %s: its state is missing from %v\n%w", s.Name(), s.State, err), remedy.Do("restore the cluster state from a copy, and run \"down\" again"))
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func Save(ctx context.Context, r *run.Run, screen *session.Screen, prune *time.D
 	path, unusable := snapshot(ctx, r, screen)
 	if path == "" {
 		for _, restore := range pending.List(pending.Records{Spec: r.Spec.Path, Restore: r.Env.Cluster.Begun}) {
-			unusable = errors.Join(unusable, remedy.Refuse("%s", restore.Text()))
+			unusable = errors.Join(unusable, &remedy.RefusedError{Reasons: remedy.Problems{restore.Problem()}})
 		}
 		return nil, unusable
 	}
@@ -106,7 +106,7 @@ func OnHosts(ctx context.Context, s session.Session) (out []backup.Kept) {
 		})
 	}
 	if err != nil {
-		s.Warnf("backup", "cannot list the backups on the etcd hosts (%s)", remedy.Headline(err.Error()))
+		s.Warnf("backup", "cannot list the backups on the etcd hosts (%s)", remedy.Headline(err))
 	}
 	return out
 }

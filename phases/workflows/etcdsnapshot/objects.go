@@ -144,7 +144,7 @@ func Import(ctx context.Context, s session.Session, path string) (int, error) {
 }
 
 func importPlan(cluster string, objects []*unstructured.Unstructured) session.Plan {
-	plan := session.Plan{Cluster: cluster, Whole: true, Notes: []string{"the preview also lists objects that already exist, which only gain their missing fields"}}
+	plan := session.Plan{Cluster: cluster, Whole: true, Notes: remedy.Notes("the preview also lists objects that already exist, which only gain their missing fields")}
 	for _, u := range objects {
 		title := u.GetKind() + " " + strings.TrimPrefix(u.GetNamespace()+"/"+u.GetName(), "/")
 		plan.Actions = append(plan.Actions, session.Action{Phase: "import", Verb: "import", Kind: string(resource.KindManifest), Title: title})

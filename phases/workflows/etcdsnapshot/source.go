@@ -53,7 +53,7 @@ func checkOwner(s session.Session, source Source, from string) error {
 	}
 	problem := fmt.Sprintf("the state in the backup %s belongs to cluster %q", from, id.Name)
 	if strings.TrimPrefix(source.From, "s3://") == backup.Latest {
-		return remedy.Refuse("%s; %s", problem, remedy.Textf("check who has written it, and name a backup with --from; to list them: clusterctl etcd backups %s", s.Spec.Path))
+		return remedy.With(remedy.Refuse("%s", problem), remedy.Do("check who has written it, and name a backup with --from").Then("to list them").Run("clusterctl", "etcd", "backups", s.Spec.Path))
 	}
 	s.Warnf("backup", "%s", problem)
 	return nil
@@ -110,11 +110,11 @@ func fromHost(ctx context.Context, r *run.Run, from, name string) (path string, 
 	case err == nil:
 		return path, nil
 	case errors.Is(err, backup.ErrNoBackup):
-		return "", remedy.With(remedy.Refuse("--from %s:%s: %v", from, name, err), "use a backup from another etcd host, or list other backups: clusterctl etcd backups %s", r.Spec.Path)
+		return "", remedy.With(remedy.Refuse("--from %s:%s: %v", from, name, err), remedy.Do("use a backup from another etcd host, or list other backups").Run("clusterctl", "etcd", "backups", r.Spec.Path))
 	case errors.As(err, new(*host.UnreachableError)):
 		return "", fmt.Errorf("cannot download the backup: %w", err)
 	}
-	return "", remedy.With(err, "list the host's backups: clusterctl ssh %s %s --root -- ls %s", r.Spec.Path, from, etcd.BackupDir)
+	return "", remedy.With(err, remedy.Do("list the host's backups").Run("clusterctl", "ssh", r.Spec.Path, from, "--root", "--", "ls", etcd.BackupDir))
 }
 
 // CompareMinor compares the minor version of a backup with that of a spec. It is zero if either is unknown.

@@ -3,7 +3,6 @@ package etcdsnapshot
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -49,8 +48,9 @@ func verifyOnHost(ctx context.Context, r *run.Run, on, name string) (proof backu
 		path += "/" + filepath.Base(name)
 	}
 	if proof, err = backup.Prove(ctx, h, path, nil, 0); err == nil {
-		proof.Notes, err = r.Backups().ProveKeysOn(ctx, h, proof.File)
-		proof.Notes = append(restoreObstacles(ctx, r, h), proof.Notes...)
+		var notes []string
+		notes, err = r.Backups().ProveKeysOn(ctx, h, proof.File)
+		proof.Notes = append(restoreObstacles(ctx, r, h), remedy.Notes(notes...)...)
 	}
 	return proof, err
 }
@@ -74,20 +74,21 @@ func verifyFile(ctx context.Context, r *run.Run, from string) (proof backup.Proo
 	}
 	defer func() { _ = f.Close() }()
 	h, err := backup.Quietest(ctx, r.Env.Clients)
+	var obstacles remedy.Problems
 	if err == nil {
-		notes = append(restoreObstacles(ctx, r, h), notes...)
+		obstacles = restoreObstacles(ctx, r, h)
 		proof, err = backup.Prove(ctx, h, "", f, kept.Size)
 	}
-	proof.Notes = notes
+	proof.Notes = append(obstacles, remedy.Notes(notes...)...)
 	return proof, err
 }
 
 // restoreObstacles returns a note if a host has newer keys than the state, because a restore is then refused.
-func restoreObstacles(ctx context.Context, r *run.Run, h host.Host) []string {
+func restoreObstacles(ctx context.Context, r *run.Run, h host.Host) remedy.Problems {
 	_, report, err := observe.Host(ctx, h, nil, true)
 	if c := r.Env.Cluster; err != nil || !errors.As(cluster.Older(c, c.Secrets.Turns(), map[string]observe.Report{h.Name(): report}), new(*cluster.OlderError)) {
 		return nil
 	}
-	return []string{fmt.Sprintf("a restore with this state is refused, because %s has newer keys; %s", h.Name(),
-		remedy.Textf("first use the current state, or update this one from the hosts: clusterctl state recover %s", r.Spec.Path))}
+	return remedy.Problems{remedy.Problemf("a restore with this state is refused, because %s has newer keys", h.Name()).
+		With(remedy.Do("first use the current state, or update this one from the hosts").Run("clusterctl", "state", "recover", r.Spec.Path))}
 }

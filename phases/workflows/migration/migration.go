@@ -80,8 +80,8 @@ func refuseDecryption(c *spec.Cluster, from *state.Dir) error {
 	if err != nil || !change.Decrypts || c.Spec.State.Unencrypted {
 		return err
 	}
-	return remedy.Refuse("the spec has no state.ageRecipients, so the migration would store the cluster's keys without encryption; %s",
-		remedy.Text("restore spec.state.ageRecipients, or set spec.state.unencrypted: true"))
+	return remedy.With(remedy.Refuse("the spec has no state.ageRecipients, so the migration would store the cluster's keys without encryption"),
+		remedy.Do("restore spec.state.ageRecipients, or set spec.state.unencrypted: true"))
 }
 
 func move(ctx context.Context, s session.Session, from *state.Dir, keepDestination bool) (done Result, err error) {

@@ -51,11 +51,11 @@ func (r *Rollout) runCommand(ctx context.Context, name string, to event.Sink) er
 		return nil
 	}
 	return remedy.With(fmt.Errorf("the --run command failed with exit code %s: %s", code, cmp.Or(output, "it printed nothing")),
-		"fix the cause and run the same reboot command again to resume")
+		remedy.Do("fix the cause and run the same reboot command again to resume"))
 }
 
 // unknownResult is the error of a wait that ended without the command's exit code.
 func unknownResult(err error) error {
 	return remedy.With(fmt.Errorf("cannot get the result of the --run command: %w", err),
-		"do not reboot the host by hand, because the command might still be running; to wait for it and resume, run the same reboot command again")
+		remedy.Do("do not reboot the host by hand, because the command might still be running").Then("to wait for it and resume, run the same reboot command again"))
 }

@@ -64,7 +64,7 @@ type Target struct {
 type Plan struct {
 	Targets        []Target
 	MaxUnavailable int // workers
-	Notes          []string
+	Notes          remedy.Problems
 
 	workloads check.Workloads
 }
@@ -121,12 +121,12 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 	}
 	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limits.Total()}
 	if len(r.progress.Hosts) > 0 && !r.discards {
-		p.Notes = append(p.Notes, fmt.Sprintf("resuming the rolling reboot that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
+		p.Notes = append(p.Notes, remedy.Problemf("resuming the rolling reboot that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
 	}
 	if r.discards && r.Expired {
-		p.Notes = append(p.Notes, "starting over, because the progress of the unfinished rolling reboot has expired")
+		p.Notes = append(p.Notes, remedy.Problem{Cause: "starting over, because the progress of the unfinished rolling reboot has expired"})
 	} else if r.discards {
-		p.Notes = append(p.Notes, "starting over, because the unfinished rolling reboot used different hosts or options; some hosts might reboot again")
+		p.Notes = append(p.Notes, remedy.Problem{Cause: "starting over, because the unfinished rolling reboot used different hosts or options; some hosts might reboot again"})
 	}
 	err = fanout.Each(ctx, r.Parallel, hosts, func(i int, h inventory.Host) (err error) {
 		if err := seen.Errors[h.Name]; err != nil {
@@ -138,7 +138,7 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 	for _, t := range p.Targets {
 		single := t.Role == inventory.ControlPlane && len(c.Inventory.ControlPlanes()) == 1 || c.Inventory.RunsEtcd(t.Host) && len(c.Inventory.Members()) == 1
 		if single && len(t.Steps) > 0 {
-			p.Notes = append(p.Notes, fmt.Sprintf("the Kubernetes API will be unavailable while %s reboots", t.Name))
+			p.Notes = append(p.Notes, remedy.Problemf("the Kubernetes API will be unavailable while %s reboots", t.Name))
 		}
 		if len(t.Steps) > 0 && t.Steps[0] != Verify {
 			err = cmp.Or(err, unreachablePeer(c, t.Host, seen))

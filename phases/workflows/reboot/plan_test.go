@@ -61,7 +61,7 @@ func TestPlanSaysWhenItDiscardsProgress(t *testing.T) {
 		if err := r.Load(t.Context(), event.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if p, err := r.Plan(t.Context(), cluster.Snapshot{}); err != nil || len(p.Notes) != 1 || !strings.Contains(p.Notes[0], want) {
+		if p, err := r.Plan(t.Context(), cluster.Snapshot{}); err != nil || len(p.Notes) != 1 || !strings.Contains(p.Notes[0].Cause, want) {
 			t.Errorf("--run %s: notes %q, error %v, want %q", command, p.Notes, err, want)
 		}
 	}

@@ -81,7 +81,7 @@ func withPlan(ctx context.Context, s session.Session, want Request, show func(Pl
 	}
 	return run.Connect(ctx, s, run.Intent{Command: command.Reboot}, func(r *run.Run) error {
 		if c := r.Env.Cluster; !slices.Equal(c.Before.Names(), c.Inventory.Names()) || len(c.RoleChanges()) > 0 {
-			return remedy.Refuse("the hosts in the spec differ from those of the cluster; %s", remedy.Textf("apply the spec before rebooting: clusterctl up %s", s.Spec.Path))
+			return remedy.With(remedy.Refuse("the hosts in the spec differ from those of the cluster"), remedy.Do("apply the spec before rebooting").Run("clusterctl", "up", s.Spec.Path))
 		}
 		records, err := s.Records(r.Env.Cluster)
 		if err != nil {
@@ -106,7 +106,7 @@ func withPlan(ctx context.Context, s session.Session, want Request, show func(Pl
 			return err
 		}
 		for _, b := range p.workloads.Budgets {
-			p.Notes = append(p.Notes, fmt.Sprintf("the drain of %s starts an extra replica for PodDisruptionBudget %s/%s", b.Node, b.Namespace, b.Name))
+			p.Notes = append(p.Notes, remedy.Problemf("the drain of %s starts an extra replica for PodDisruptionBudget %s/%s", b.Node, b.Namespace, b.Name))
 		}
 		if err := errors.Join(show(p), s.Operator.ShowFindings(found), finding.Verdict(found)); err != nil {
 			return err

@@ -88,7 +88,7 @@ func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (int
 	if intent.Salvage, err = salvage.Read(ctx, s.Name(), inv, pool, s.Parallel); err != nil {
 		err = fmt.Errorf("cannot recover the state: %w", err)
 		if errors.Is(err, fs.ErrNotExist) && s.Spec.Spec.Provider.MakesHosts() {
-			err = remedy.With(err, "the hosts have no copy of a generated SSH key; if the spec has no keyPath, restore %s from a backup", filepath.Join(s.State.Path(), "ssh"))
+			err = remedy.With(err, remedy.Do("the hosts have no copy of a generated SSH key").Then("if the spec has no keyPath, restore %s from a backup", filepath.Join(s.State.Path(), "ssh")))
 		}
 		return intent, inv, err
 	}
@@ -96,7 +96,7 @@ func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (int
 	case stored == nil && len(intent.Salvage.MayHaveData) > 0 && !s.Spec.Spec.Provider.MakesHosts(): // A provider knows all its machines.
 		found := []finding.Finding{{Check: finding.StaleState, Severity: finding.SeverityError,
 			Message: fmt.Sprintf("no etcd data was found on the spec's hosts, and the spec lacks control-plane hosts that may have it (%s)", strings.Join(intent.Salvage.MayHaveData, ", ")),
-			Remedy:  "list those hosts in the spec, even if they are lost, and recover the state again"}}
+			Remedy:  remedy.Do("list those hosts in the spec, even if they are lost, and recover the state again")}}
 		return intent, inv, cmp.Or(s.Operator.ShowFindings(found), finding.Verdict(found))
 	case stored == nil:
 	case keys.ClusterUID == stored.ClusterUID() && (keys.Turns > stored.Turns() || stored.LacksEncryptionKey(*keys)):
@@ -104,7 +104,7 @@ func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (int
 		intent.Salvage.Notes[0] = "the state is outdated; its encryption keys stay available for older backups, and a copy of it is kept in " + s.State.CopyPath(stored.Turns())
 	case keys.Turns == stored.Turns() && missedRestore(s.State, intent.Salvage.Identity):
 		intent.Question = "Record the hosts' etcd cluster in the state?"
-		intent.Notes = []string{"the state is from before a restore; its keys stay unchanged, and a copy of it is kept in " + s.State.CopyPath(stored.Turns())}
+		intent.Notes = remedy.Notes("the state is from before a restore; its keys stay unchanged, and a copy of it is kept in " + s.State.CopyPath(stored.Turns()))
 		return intent, inv, nil
 	case keys.ClusterUID != stored.ClusterUID() || keys.Turns == stored.Turns():
 		return intent, inv, errors.New("no host has newer keys of that cluster")
@@ -112,16 +112,16 @@ func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (int
 		return intent, inv, errStateAhead
 	}
 	intent.Question = fmt.Sprintf("Save the rebuilt state of cluster %q?", s.Name())
-	intent.Notes = append(intent.Salvage.Notes, "further runs apply the spec, switch to any new etcd and front-proxy CAs, and restart the control plane; "+
-		string(remedy.Textf("afterwards, take a backup: clusterctl etcd backup %s", s.Spec.Path)))
+	intent.Notes = append(remedy.Notes(intent.Salvage.Notes...), remedy.Problemf("further runs apply the spec, switch to any new etcd and front-proxy CAs, and restart the control plane").
+		With(remedy.Do("afterwards, take a backup").Run("clusterctl", "etcd", "backup", s.Spec.Path)))
 	return intent, inv, nil
 }
 
 // existingHosts returns the hosts of the spec that have a machine.
 func existingHosts(ctx context.Context, s session.Session) (inv inventory.Inventory, err error) {
 	refuse := func(err error) error {
-		return remedy.Refuse("cannot find the cluster's machines: %v; the hosts have no copy of the Pulumi state or of generated SSH keys; %s", err,
-			remedy.Text("restore these first, or list the machines in a spec with the ssh provider; see docs/guides/disaster-recovery.md"))
+		return remedy.With(remedy.Refuse("cannot find the cluster's machines: %v; the hosts have no copy of the Pulumi state or of generated SSH keys", err),
+			remedy.Do("restore these first, or list the machines in a spec with the ssh provider").Then("see docs/guides/disaster-recovery.md"))
 	}
 	var changes []provision.Change
 	if s.Spec.Spec.Provider.MakesHosts() {
@@ -157,7 +157,7 @@ func save(ctx context.Context, s session.Session, intent run.Intent, inv invento
 		return err
 	}
 	if recipients, err := s.State.Recipients(); err == nil && recipients.Changes() { // The check has reported an error.
-		intent.Notes = append(intent.Notes, "saving the state will also "+recipients.Describe())
+		intent.Notes = append(intent.Notes, remedy.Problem{Cause: "saving the state will also " + recipients.Describe()})
 	}
 	if err := s.Operator.ShowPlan(session.Plan{Cluster: s.Name(), Notes: intent.Notes}); err != nil {
 		return err

@@ -131,7 +131,7 @@ func TestReplaceOutdatedRollsControlPlanesThenSurgesWorkers(t *testing.T) {
 			t.Errorf("%+v: runs %s, want %s; prompts %q, error %v", c.roll, got, c.want, p.Asked, err)
 		}
 	}
-	if notes := p.Plans[1].Notes; notes[0] != "if the cloud has no room for a temporary worker, add --no-surge" {
+	if notes := p.Plans[1].Notes; notes[0].Cause != "if the cloud has no room for a temporary worker, add --no-surge" {
 		t.Errorf("notes: %q", notes)
 	}
 	f.runs = nil

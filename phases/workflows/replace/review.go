@@ -34,7 +34,7 @@ func review(ctx context.Context, r *run.Run, request Request) error {
 		if err := refuseDuplicateMember(ctx, c.Etcd.Members); err != nil {
 			return err
 		}
-		r.Notes = append(r.Notes, cluster.ReplaceArithmetic(c, name))
+		r.Notes = append(r.Notes, remedy.Problem{Cause: cluster.ReplaceArithmetic(c, name)})
 	}
 	if isHealthy(r) {
 		verdict := "is healthy and matches the spec: nothing to replace"
@@ -43,13 +43,13 @@ func review(ctx context.Context, r *run.Run, request Request) error {
 				verdict = fmt.Sprintf("matches the spec, but cannot start pods: %v", err)
 			}
 		}
-		return remedy.Refuse("%s %s; %s", name, verdict, remedy.Textf("to replace it anyway: clusterctl replace %s %s --force", r.Spec.Path, name))
+		return remedy.With(remedy.Refuse("%s %s", name, verdict), remedy.Do("to replace it anyway").Run("clusterctl", "replace", r.Spec.Path, name, "--force"))
 	}
 	if slices.Contains(check.Emptied(r.Planned), name) {
 		r.Notef("after the reset, all components are installed on %s again; its PersistentVolumes, hostPath volumes and host settings are kept", name)
 		if r.RepeatsUnfinishedRun(name) {
-			r.Notef("the last replacement did not finish, and this one starts over; %s",
-				remedy.Textf("if that run has already reset the host, finish its installation instead: clusterctl up %s", r.Spec.Path))
+			r.Note(remedy.Problemf("the last replacement did not finish, and this one starts over").
+				With(remedy.Do("if that run has already reset the host, finish its installation instead").Run("clusterctl", "up", r.Spec.Path)))
 		}
 	}
 	if c.Hosts[name].NodeReady && !c.DrainsBeforeReset(h) && (c.Replace.Reinstalls() || c.MachineToDelete() != "") {
@@ -57,7 +57,7 @@ func review(ctx context.Context, r *run.Run, request Request) error {
 	}
 	if p, ok := r.Provider.(provision.ReplacementChecker); ok && c.MachineToDelete() != "" {
 		notes, err := p.CheckReplacement(ctx, r.Spec, name)
-		r.Notes = append(r.Notes, notes...)
+		r.Notes = append(r.Notes, remedy.Notes(notes...)...)
 		return err
 	}
 	return nil
@@ -72,7 +72,7 @@ func refuseDuplicateMember(ctx context.Context, members etcdapi.Members) error {
 	if err == nil {
 		return nil
 	}
-	return remedy.With(err, "remove the member that is unnamed or no longer in use, as root on an etcd host: "+components.Etcdctl+" member remove ID")
+	return remedy.With(err, remedy.Do("remove the member that is unnamed or no longer in use, as root on an etcd host: %s member remove ID", components.Etcdctl))
 }
 
 // isHealthy reports whether the host that a run retires responds and matches the spec, and --force is not set.

@@ -51,10 +51,10 @@ func (r rolling) confirm(ctx context.Context, steps []rollStep, note string) err
 		if step.change.Verb == provision.Replace && slices.Contains(r.Spec.HostNames(), step.change.Name) {
 			names = append(names, step.change.Name)
 		} else {
-			plan.Notes = []string{string(remedy.Text("if the cloud has no room for a temporary worker, add --no-surge"))}
+			plan.Notes = remedy.Notes(remedy.Do("if the cloud has no room for a temporary worker, add --no-surge").String())
 		}
 	}
-	plan.Notes = append(plan.Notes, note)
+	plan.Notes = append(plan.Notes, remedy.Problem{Cause: note})
 	if err := r.Operator.ShowPlan(plan); err != nil {
 		return err
 	}

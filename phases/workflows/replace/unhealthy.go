@@ -119,23 +119,23 @@ func repairable(r *run.Run, d diagnosis, canDelete bool) error {
 		}
 	}
 	if !canDelete || len(due) == 0 {
-		return remedy.Refuse("cannot repair these workers automatically: %s; %s", prose.Few(reasons),
-			remedy.Textf("check each machine, and then run: clusterctl replace %s HOST", path))
+		return remedy.With(remedy.Refuse("cannot repair these workers automatically: %s", prose.Few(reasons)),
+			remedy.Do("check each machine, and then run").Run("clusterctl", "replace", path, "HOST"))
 	}
 	if failed, all := len(reasons), len(c.Awake(c.Inventory.Workers())); failed > 1 && 3*failed > all {
-		return remedy.Refuse("no worker is replaced, because %d of %d workers are unhealthy, which is more than a third: %s; %s", failed, all, prose.Few(reasons),
-			remedy.Textf("check the network and the cloud's status; to replace one worker anyway: clusterctl replace %s HOST --force", path))
+		return remedy.With(remedy.Refuse("no worker is replaced, because %d of %d workers are unhealthy, which is more than a third: %s", failed, all, prose.Few(reasons)),
+			remedy.Do("check the network and the cloud's status").Then("to replace one worker anyway").Run("clusterctl", "replace", path, "HOST", "--force"))
 	}
 	if changes := changesBeside(r, d.hosts(func(problem) bool { return true })); len(changes) > 0 {
-		return remedy.Refuse("no worker is replaced, because the cluster differs from the spec: %s; %s", prose.Few(changes),
-			remedy.Textf("apply or revert these changes first; to review them: clusterctl plan %s", path))
+		return remedy.With(remedy.Refuse("no worker is replaced, because the cluster differs from the spec: %s", prose.Few(changes)),
+			remedy.Do("apply or revert these changes first").Then("to review them").Run("clusterctl", "plan", path))
 	}
 	return nil
 }
 
 func unhealthyControlPlane(path, why string) error {
-	return remedy.Refuse("no worker is replaced, because the control plane is unhealthy: %s; %s", why,
-		remedy.Textf("repair the control plane first; to find the cause: clusterctl doctor %s", path))
+	return remedy.With(remedy.Refuse("no worker is replaced, because the control plane is unhealthy: %s", why),
+		remedy.Do("repair the control plane first").Then("to find the cause").Run("clusterctl", "doctor", path))
 }
 
 // keepsData refuses to delete local volumes with a machine that still exists. It allows everything if step is nil.
@@ -152,7 +152,7 @@ func (step *repairStep) keepsData(r *run.Run, host string) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	return remedy.Refuse("%s; %s", strings.Join(lost, "; "), remedy.Text("repair the machine, or delete it with its data at the provider"))
+	return remedy.With(remedy.Refuse("%s", strings.Join(lost, "; ")), remedy.Do("repair the machine, or delete it with its data at the provider"))
 }
 
 // interrupted reports whether a record belongs to an unfinished repair of the host.

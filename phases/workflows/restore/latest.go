@@ -47,9 +47,9 @@ func chooseNewer(ctx context.Context, r *run.Run, sources backup.Sources, local 
 	choice, err := choose(ctx, r.Session, problem, sources[0].String(), backup.Describe(local))
 	switch {
 	case errors.Is(err, session.ErrCannotAsk):
-		return session.WithCode(ambiguousLatest, remedy.Refuse("%s; %s; %s", problem,
-			remedy.Textf("to restore the newest data: %s", commandFor(r.Session, sources.From(), options)),
-			remedy.Textf("if that data contains the damage that you want to undo, restore the older snapshot: %s", commandFor(r.Session, local.Path, options))))
+		return session.WithCode(ambiguousLatest, remedy.With(remedy.Refuse("%s", problem),
+			remedy.Do("to restore the newest data").Run(commandFor(r.Session, sources.From(), options)...).
+				Then("if that data contains the damage that you want to undo, restore the older snapshot").Run(commandFor(r.Session, local.Path, options)...)))
 	case errors.Is(err, session.ErrDryRun), choice == 1:
 		return nil
 	}
@@ -68,8 +68,8 @@ func chooseRemote(ctx context.Context, s session.Session, options Options, cause
 	}
 	const problem = "this machine has no snapshot of the cluster"
 	if _, err = choose(ctx, s, problem, sources[0].String()); errors.Is(err, session.ErrCannotAsk) || errors.Is(err, session.ErrDryRun) {
-		return session.WithCode(ambiguousLatest, remedy.Refuse("%s, but there is %s; %s", problem, sources[0],
-			remedy.Textf("to restore the newest data: %s", commandFor(s, sources.From(), options))))
+		return session.WithCode(ambiguousLatest, remedy.With(remedy.Refuse("%s, but there is %s", problem, sources[0]),
+			remedy.Do("to restore the newest data").Run(commandFor(s, sources.From(), options)...)))
 	}
 	return cmp.Or[error](err, &otherSource{sources.From()})
 }

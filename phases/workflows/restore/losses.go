@@ -23,11 +23,11 @@ import (
 func describeRisks(ctx context.Context, r *run.Run, sources backup.Sources, kept backup.Kept, options Options) {
 	r.Findings = append(r.Findings, backup.UnreadFindings(sources.Unread())...)
 	if options.From == backup.Members {
-		r.Notef("a member's database can lack the writes of about the last 100 ms before etcd was killed; only etcd's log has them, and the restore does not replay it; %s",
-			remedy.Text("to keep them, start and stop etcd.service on the member first"))
+		r.Note(remedy.Problemf("a member's database can lack the writes of about the last 100 ms before etcd was killed; only etcd's log has them, and the restore does not replay it").
+			With(remedy.Do("to keep them, start and stop etcd.service on the member first")))
 	}
-	if newer := sources.Newer(r.Spec.Path, options.From, kept); newer != "" {
-		r.Findings = append(r.Findings, finding.Finding{Check: "etcd-members", Code: "newer-data", Severity: finding.SeverityWarning, Message: newer})
+	for _, newer := range sources.Newer(r.Spec.Path, options.From, kept) {
+		r.Findings = append(r.Findings, finding.Finding{Check: "etcd-members", Code: "newer-data", Severity: finding.SeverityWarning, Message: newer.Cause, Remedy: newer.Steps})
 	}
 	records, _ := r.Records(run.RestoreEvidence(ctx, r.Session, command.Restore))    // The plan reports an unreadable journal.
 	if op, ok := pending.Find(pending.List(records), pending.UnappliedRestore); ok { // The cluster has served since an interrupted restore.

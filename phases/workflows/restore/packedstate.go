@@ -34,12 +34,12 @@ func authenticateState(r *run.Run) error {
 	if len(differ) > 0 {
 		problem := fmt.Sprintf("the cluster CA in the backup's state (%s) is not the CA of %s", fingerprint, prose.Few(differ))
 		if outvoted(c.Inventory, agree, differ) {
-			return remedy.Refuse("%s; the backup may be forged, or from before a CA rotation; %s", problem,
-				remedy.Textf("if these hosts missed a CA rotation, remove them from the spec; otherwise choose another backup: clusterctl etcd backups %s", r.Spec.Path))
+			return remedy.With(remedy.Refuse("%s; the backup may be forged, or from before a CA rotation", problem),
+				remedy.Do("if these hosts missed a CA rotation, remove them from the spec").Then("otherwise choose another backup").Run("clusterctl", "etcd", "backups", r.Spec.Path))
 		}
 		r.Findings = append(r.Findings, finding.Finding{Check: "certificates", Code: "backup-ca", Severity: finding.SeverityWarning, Message: problem})
 	}
-	evidence := "no surviving host confirms it; " + string(remedy.Text("compare it with the CA certificate in one of your kubeconfigs"))
+	evidence := "no surviving host confirms it; " + remedy.Do("compare it with the CA certificate in one of your kubeconfigs").String()
 	if len(agree) > 0 {
 		evidence = "it matches the CA of " + prose.Few(agree)
 	}

@@ -59,7 +59,7 @@ func reconnectPods(ctx context.Context, e *engine.Env, to event.Sink) error {
 			Text: fmt.Sprintf("pods that restart to match the restored addresses, including the CNI's: %d", strings.Count(string(out.Stdout), "\n"))}
 		if err != nil {
 			report.Kind, report.Text = event.Warning, "pods on this node may have addresses that the restored data does not reserve"
-			report.Err = remedy.With(err, "restart them by rebooting the node: clusterctl reboot %s %s", e.Cluster.Spec.Path, node.Name)
+			report.Err = remedy.With(err, remedy.Do("restart them by rebooting the node").Run("clusterctl", "reboot", e.Cluster.Spec.Path, node.Name))
 		}
 		if err != nil || len(out.Stdout) > 0 {
 			to.Emit(report)

@@ -123,7 +123,7 @@ func TestDeclinedRestoreChangesNothing(t *testing.T) {
 	if _, err := Restore(t.Context(), o, Options{Source: etcdsnapshot.Source{From: path}}); !errors.Is(err, workflowtest.ErrNo) || len(hosts.Done()) > 0 {
 		t.Errorf("error %v, done %q", err, hosts.Done())
 	}
-	if len(p.Plans) != 1 || !strings.Contains(strings.Join(p.Plans[0].Notes, "\n"), "2h0m0s ago: all later changes will be lost") {
+	if len(p.Plans) != 1 || !strings.Contains(p.Plans[0].Notes.Error(), "2h0m0s ago: all later changes will be lost") {
 		t.Errorf("plans %+v", p.Plans)
 	}
 	if id, _, err := o.State.Identity(); err != nil || id.Restore != nil {

@@ -27,8 +27,8 @@ func refuseNewerBackup(c *spec.Cluster, kept backup.Kept) error {
 	if etcdsnapshot.CompareMinor(wrote, c) <= 0 {
 		return nil
 	}
-	return remedy.Refuse("%s has data of Kubernetes v%s or its etcd, which %s might not be able to read; %s", kept.Path, wrote, c.Spec.Kubernetes.Version,
-		remedy.Textf("choose an earlier backup, or set spec.kubernetes.version to v%s before restoring", wrote))
+	return remedy.With(remedy.Refuse("%s has data of Kubernetes v%s or its etcd, which %s might not be able to read", kept.Path, wrote, c.Spec.Kubernetes.Version),
+		remedy.Do("choose an earlier backup, or set spec.kubernetes.version to v%s before restoring", wrote))
 }
 
 // refuseOlderBackup makes the operator decide whether a backup from before a minor upgrade also undoes the upgrade.
@@ -38,18 +38,18 @@ func refuseOlderBackup(r *run.Run, wrote *version.Version, options Options) erro
 		return nil
 	}
 	wanted := r.Spec.Spec.Kubernetes.Version
-	var goBack, stay remedy.Text
+	var goBack, stay remedy.Steps
 	if _, err := release.For(wrote.Original()); err == nil {
-		goBack = remedy.Textf("to return the cluster to v%[1]s, set spec.kubernetes.version to v%[1]s and run the same command again", wrote)
+		goBack = remedy.Do("to return the cluster to v%s, set spec.kubernetes.version to v%s and run the same command again", wrote, wrote)
 	}
-	if len(r.Path.Stops) == 0 || goBack == "" {
+	if len(r.Path.Stops) == 0 || len(goBack) == 0 {
 		line := append(cluster.RestoreCommand(r.Spec.Path, options.From), "--keep-version")
 		if options.Database {
 			line = append(line, "--database")
 		}
-		stay = remedy.Textf("to restore only the data and stay on %s: %s", wanted, line)
+		stay = remedy.Do("to restore only the data and stay on %s", wanted).Run(line...)
 	}
-	return remedy.Refuse("the backup is from Kubernetes v%s, but the spec sets %s; %s", wrote, wanted, remedy.Join(goBack, stay))
+	return remedy.With(remedy.Refuse("the backup is from Kubernetes v%s, but the spec sets %s", wrote, wanted), remedy.Join(goBack, stay))
 }
 
 // refuseUpgrade refuses a plan that would also upgrade the cluster.
@@ -61,8 +61,7 @@ func refuseUpgrade(r *run.Run) error {
 	if !c.Emulating.None() {
 		emulate = " and spec.upgradePolicy.emulate to true,"
 	}
-	return remedy.Refuse("a restore cannot be combined with a version change; %s", remedy.Textf(
-		"set spec.kubernetes.version to the running version, %s,%s for the restore", c.Running.Of("kube-apiserver"), emulate))
+	return remedy.With(remedy.Refuse("a restore cannot be combined with a version change"), remedy.Do("set spec.kubernetes.version to the running version, %s,%s for the restore", c.Running.Of("kube-apiserver"), emulate))
 }
 
 // noteVersionChange lists the components that the restore moves to the backup's version.

@@ -105,7 +105,7 @@ func planReissue(ctx context.Context, r *run.Run) error {
 			r.Skip(h.Name, stranger)
 		}
 	}
-	r.Notes = r.Intent.KeyChange.Notes
+	r.Notes = remedy.Notes(r.Intent.KeyChange.Notes...)
 	r.Planned, err = engine.Plan(r.Model(), r.Intent.Runbook, c.Facts)
 	r.ReportPlan()
 	return err
@@ -127,8 +127,8 @@ func confirmReissue(ctx context.Context, r *run.Run) (err error) {
 		return err
 	}
 	if change := r.Recipients; r.Unattended && !change.WasPlain && (len(change.Added) > 0 || change.Decrypts) {
-		return remedy.Refuse("this command applies no change of the spec, but saving the keys would %s; %s", change.Describe(),
-			remedy.Textf("apply the new recipients first: clusterctl up %s", r.Spec.Path))
+		return remedy.With(remedy.Refuse("this command applies no change of the spec, but saving the keys would %s", change.Describe()),
+			remedy.Do("apply the new recipients first").Run("clusterctl", "up", r.Spec.Path))
 	}
 	if !r.HasPlan() {
 		return nil

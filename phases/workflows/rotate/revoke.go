@@ -55,12 +55,13 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	}
 	err = w.revokeDespiteStrangers(ctx, materials)
 	for _, text := range w.lostAccess {
-		s.Warnf("pods", "%s", text)
+		s.Advise("pods", text)
 	}
 	if err == nil && leaked == run.LeakedState {
-		s.Warnf("certificates", "the leaked state gave access to more than clusterctl can replace; %s", remedy.Text(
-			"change the credentials in your Secrets, in userData and in files on the hosts, such as those of registries, buckets, webhooks and an external etcd; "+
-				"delete older backups and copies of the state; if an age key has leaked, replace its recipient and revoke again; replace any host that an intruder may have changed"))
+		s.Advise("certificates", remedy.Problemf("the leaked state gave access to more than clusterctl can replace").With(remedy.Do("change the credentials in your Secrets, in userData and in files on the hosts, such as those of registries, buckets, webhooks and an external etcd").
+			Then("delete older backups and copies of the state").
+			Then("if an age key has leaked, replace its recipient and revoke again").
+			Then("replace any host that an intruder may have changed")))
 		err = w.intent.LoginKey.RequireRevoked(s.State)
 	}
 	if err != nil {
@@ -102,7 +103,7 @@ func lockingOutRemovedServers(s session.Session, materials []pki.Material) ([]pk
 	removed := inventory.Inventory{Hosts: inventory.Inventory{Hosts: id.Uncleaned}.ControlPlanes()}.Names()
 	danger := "these removed control-plane hosts were not cleaned up, and would accept the leaked credential: " + strings.Join(removed, ", ")
 	if len(removed) > 0 && s.Spec.Spec.Etcd.External != nil {
-		s.Warnf("certificates", "%s; %s", danger, remedy.Text("erase them, or revoke their access to etcd"))
+		s.Advise("certificates", remedy.Problemf("%s", danger).With(remedy.Do("erase them, or revoke their access to etcd")))
 	} else if len(removed) > 0 && !slices.Contains(materials, etcdCA) {
 		s.Warnf("certificates", "%s; the command also replaces the etcd CA, which ends their access to the cluster's data", danger)
 		return append(slices.Clone(materials), etcdCA), nil
@@ -142,8 +143,8 @@ func (w *Workflow) keysToRevoke(stored *pki.Secrets, materials []pki.Material) (
 		resumes = err == nil && len(revoked) == 0
 	}
 	if resumes {
-		w.Warnf("certificates", "resuming the unfinished revocation, which keeps the new keys that it has created; %s",
-			remedy.Text("if a credential has leaked since it started, run the command again after it has succeeded"))
+		w.Advise("certificates", remedy.Problemf("resuming the unfinished revocation, which keeps the new keys that it has created").
+			With(remedy.Do("if a credential has leaked since it started, run the command again after it has succeeded")))
 		return recorded, nil
 	}
 	var all leakedKeys
@@ -259,19 +260,19 @@ func (w *Workflow) replaceSigners(ctx context.Context, materials []pki.Material)
 // explainFailure adds to an error whether the leaked credential still works, and how to continue.
 func (w *Workflow) explainFailure(ctx context.Context, err error) error {
 	if stranger := w.refuseStrangers(ctx); errors.As(stranger, new(*remedy.RefusedError)) { // It still accepts the leaked credential.
-		err = errors.Join(err, errors.New(stranger.Error())) // A refusal's exit code would claim that nothing has changed.
+		err = errors.Join(err, remedy.Explain(stranger)) // A refusal's exit code would claim that nothing has changed.
 	}
 	if id, _, _ := w.State.Identity(); slices.Contains(id.Leaked, w.intent.Leaked) {
-		return errors.Join(err, errors.New(pending.List(pending.Records{Spec: w.Spec.Path, Leaked: []string{w.intent.Leaked}})[0].Text()))
+		return errors.Join(err, remedy.Problems{pending.List(pending.Records{Spec: w.Spec.Path, Leaked: []string{w.intent.Leaked}})[0].Problem()})
 	}
-	return errors.Join(err, fmt.Errorf("the revocation has not started, so the leaked credential still works; %s",
-		remedy.Textf("to try again: clusterctl certs revoke %s --leaked %s", w.Spec.Path, w.intent.Leaked)))
+	return errors.Join(err, remedy.With(errors.New("the revocation has not started, so the leaked credential still works"),
+		remedy.Do("to try again").Run("clusterctl", "certs", "revoke", w.Spec.Path, "--leaked", w.intent.Leaked)))
 }
 
 // closeRevocation records that the credential no longer works, and names the workers that are locked out.
 func (w *Workflow) closeRevocation() error {
 	for _, name := range slices.Sorted(slices.Values(w.omitted)) {
-		w.Warnf("certificates", "%s was unreachable or isolated, and cannot rejoin the cluster with its old certificates; %s", name, remedy.Textf("when the host is back, run: clusterctl up %s", w.Spec.Path))
+		w.Advise("certificates", remedy.Problemf("%s was unreachable or isolated, and cannot rejoin the cluster with its old certificates", name).With(remedy.Do("when the host is back, run").Run("clusterctl", "up", w.Spec.Path)))
 	}
 	id, _, err := w.State.Identity()
 	if err != nil {

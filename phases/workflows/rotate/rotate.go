@@ -31,7 +31,7 @@ func Rotate(ctx context.Context, s session.Session, request rekey.Request) (*run
 		return nil, err
 	}
 	if slices.Contains(request.Materials, pki.Leaves) && stored.SignerLost() {
-		return nil, remedy.Refuse("cannot reissue the certificates, because the key of a CA is lost; %s", remedy.Textf("finish the recovery: clusterctl state recover %s", s.Spec.Path))
+		return nil, remedy.With(remedy.Refuse("cannot reissue the certificates, because the key of a CA is lost"), remedy.Do("finish the recovery").Run("clusterctl", "state", "recover", s.Spec.Path))
 	}
 	s, end := s.StayVisible()
 	defer end()
@@ -66,10 +66,10 @@ type Workflow struct {
 
 	intent           run.Intent // what all runs have in common
 	stages           *rekey.Rotator
-	outlook          *run.Outlook // of the whole command; nil until its request is known
-	certificatesOnly bool         // see reissue
-	omitted          []string     // the unreachable workers that the command succeeds without
-	lostAccess       []string     // the warnings about the pods that a revocation could not restart
+	outlook          *run.Outlook    // of the whole command; nil until its request is known
+	certificatesOnly bool            // see reissue
+	omitted          []string        // the unreachable workers that the command succeeds without
+	lostAccess       remedy.Problems // the warnings about the pods that a revocation could not restart
 }
 
 // New starts the workflow of a command.
@@ -116,7 +116,7 @@ func (w *Workflow) Advance(ctx context.Context, request rekey.Request) (err erro
 		return err
 	}
 	if err = w.awaitNewCertificates(ctx); err != nil {
-		return remedy.With(fmt.Errorf("the rotation finished, but verification failed: %w", err), "for details: clusterctl certs check %s", w.Spec.Path)
+		return remedy.With(fmt.Errorf("the rotation finished, but verification failed: %w", err), remedy.Do("for details").Run("clusterctl", "certs", "check", w.Spec.Path))
 	}
 	if err = w.stages.CheckDependents(ctx, request.Materials); err != nil && request.Revokes && ctx.Err() == nil {
 		w.Warnf("certificates", "%v", err)
@@ -168,11 +168,11 @@ func (w *Workflow) BackUpKeys(ctx context.Context) error {
 	}) {
 		return err
 	}
-	retry := remedy.Textf("take a backup that includes the new keys: clusterctl etcd backup %s", w.Spec.Path)
+	retry := remedy.Do("take a backup that includes the new keys").Run("clusterctl", "etcd", "backup", w.Spec.Path)
 	if _, err := etcdsnapshot.Take(ctx, w.Session, nil); err != nil && w.RequiresOffSite() && !w.State.Emergency {
-		return fmt.Errorf("the keys are replaced, but the backup that includes them failed: %v; %s", err, retry)
+		return remedy.With(fmt.Errorf("the keys are replaced, but the backup that includes them failed: %v", err), retry)
 	} else if err != nil {
-		w.Warnf("certificates", "the post-rotation backup failed: %v; %s", err, retry)
+		w.Advise("certificates", remedy.Problemf("the post-rotation backup failed: %v", err).With(retry))
 	}
 	return nil
 }

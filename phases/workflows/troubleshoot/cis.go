@@ -32,7 +32,7 @@ func CIS(ctx context.Context, s session.Session) (out []cis.Item, err error) {
 		pods := e.Cluster.Network()
 		objects, err := cis.Look(ctx, e.Kube, s.Spec, pods.Enforces, !pods.Brought())
 		if err != nil {
-			return remedy.With(err, "check the cluster's health: clusterctl status %s", s.Spec.Path)
+			return remedy.With(err, remedy.Do("check the cluster's health").Run("clusterctl", "status", s.Spec.Path))
 		}
 		out = cis.Judge(hosts, objects)
 		return nil

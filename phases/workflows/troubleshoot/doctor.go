@@ -106,7 +106,7 @@ func checkFindings(ctx context.Context, r *run.Run, seen status.Status) []findin
 		return checks
 	}
 	last := seen.UnfinishedRun // Many other findings may be its effects.
-	if last.Repair == nil {
+	if last.Repair == nil {    // As a remedy, this text would become a step.
 		last.Message = last.Text()
 	}
 	last.Message, last.Code = "unfinished run: "+last.Message, advice.UnfinishedRun

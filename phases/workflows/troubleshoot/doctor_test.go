@@ -24,6 +24,7 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -45,7 +46,7 @@ func TestDoctorDefersDriftWhileAMemberLacksItsData(t *testing.T) {
 	steps := []plan.Step{{Key: permit.Key(), Verb: plan.Create, Want: permit}, {Key: unit.Key(), Verb: plan.Start, Want: unit}}
 	v := &run.Run{Refusals: []finding.Finding{{Host: name}}}
 	const want = "first follow the advice for each [refused] error; review: clusterctl plan dev.yaml; apply the spec: clusterctl up dev.yaml"
-	if got := driftOf(v, steps); len(got) != 1 || strings.Contains(got[0].Message, etcd.PermitPath) || got[0].Remedy != want {
+	if got := driftOf(v, steps); len(got) != 1 || strings.Contains(got[0].Message, etcd.PermitPath) || got[0].Remedy.String() != want {
 		t.Errorf("findings: %v", got)
 	}
 }
@@ -59,7 +60,7 @@ func TestDoctorReportsDrift(t *testing.T) {
 	}
 	i := slices.IndexFunc(found.Findings, func(f finding.Finding) bool { return f.Check == "drift" })
 	if i < 0 || found.Findings[i].Host != workflowtest.Worker || !strings.Contains(found.Findings[i].Message, workflowtest.Forwarding) || found.Verdict() == nil ||
-		!strings.HasSuffix(string(found.Findings[i].Remedy), "; apply the spec: clusterctl up "+o.Spec.Path) {
+		!strings.HasSuffix(found.Findings[i].Remedy.String(), "; apply the spec: clusterctl up "+o.Spec.Path) {
 		t.Errorf("findings %v, verdict %v", found.Findings, found.Verdict())
 	}
 }
@@ -76,7 +77,7 @@ func TestSlowEtcdDiskIsReported(t *testing.T) {
 		OpenBundle: func(string, string) (*bundle.Bundle, error) { return nil, &bundle.NotBuiltError{} }}) // No binary is run.
 	workflowtest.NoError(t, err)
 	for command, found := range map[string][]finding.Finding{"doctor": seen.Findings, "upgrade": upgrading} {
-		slow := slices.DeleteFunc(slices.Clone(found), func(f finding.Finding) bool { return f.Remedy != "move etcd to a faster or dedicated disk" })
+		slow := slices.DeleteFunc(slices.Clone(found), func(f finding.Finding) bool { return f.Remedy.String() != "move etcd to a faster or dedicated disk" })
 		if len(slow) != 1 || slow[0].Host != workflowtest.CP || slow[0].Severity != finding.SeverityWarning {
 			t.Errorf("%s: findings %v", command, found)
 		}
@@ -87,7 +88,7 @@ func TestEvidenceChoosesTheStep(t *testing.T) {
 	o := workflowtest.Empty(t, "local")
 	const log = "read the unit's log"
 	crash := func(lastError string) finding.Finding {
-		return finding.Finding{Host: "a", Code: status.CrashCode + "containerd.service", Reported: lastError, Remedy: log}
+		return finding.Finding{Host: "a", Code: status.CrashCode + "containerd.service", Reported: lastError, Remedy: remedy.Do(log)}
 	}
 	for _, c := range []struct {
 		problem finding.Finding
@@ -101,7 +102,7 @@ func TestEvidenceChoosesTheStep(t *testing.T) {
 		{crash("panic: invalid freelist page"), "", log + "; if that error points to damaged data in /var/lib/containerd, replace the host: clusterctl replace SPEC a --force"},
 		{crash("panic: No space left on device"), "/etc/containerd/config.toml",
 			"free up space or inodes on the full file system; if none is full, raise the inotify limits; show the details on the host: clusterctl ssh SPEC a --root -- df --human-readable --output=target,avail,iavail"},
-		{finding.Finding{Host: "a", Code: status.SandboxCode, Reported: "pod shop/database: no IP addresses available", Remedy: log}, "", "the cause is unknown; " + log},
+		{finding.Finding{Host: "a", Code: status.SandboxCode, Reported: "pod shop/database: no IP addresses available", Remedy: remedy.Do(log)}, "", "the cause is unknown; " + log},
 		{crash("read-only file system"), "", "check the disk for errors, and remount its file system for writing; show the details on the host: clusterctl ssh SPEC a --root -- findmnt --options ro"},
 		{crash("input/output error"), "", "check the host's disks for errors; show the details on the host: clusterctl ssh SPEC a --root -- journalctl --dmesg --priority=warning -n 50"},
 		{crash("bind: address already in use"), "", "stop the other process that listens on that port; show the details on the host: clusterctl ssh SPEC a --root -- ss -ltnp"},
@@ -115,7 +116,7 @@ func TestEvidenceChoosesTheStep(t *testing.T) {
 		if file := (resource.File{Host: "a", Path: c.drifted}); c.drifted != "" {
 			v.Planned = planOf([]plan.Step{{Key: file.Key(), Verb: plan.Update, Want: file}})
 		}
-		workflowtest.RequireAdvice(t, o, string(problems(&v, status.Status{Problems: []finding.Finding{c.problem}})[0].Remedy), c.want)
+		workflowtest.RequireAdvice(t, o, problems(&v, status.Status{Problems: []finding.Finding{c.problem}})[0].Remedy.String(), c.want)
 	}
 }
 

@@ -68,7 +68,7 @@ func drift(r *run.Run) (out []finding.Finding) {
 		}
 		for _, host := range differ[path] {
 			out = append(out, finding.Finding{Host: host, Check: "keys", Severity: finding.SeverityError,
-				Message: path + " differs from the copy on the other control-plane hosts"}.With(remedy.Up("restore the correct file", r.Spec.Path)))
+				Message: path + " differs from the copy on the other control-plane hosts"}.With(remedy.Up(remedy.Do("restore the correct file"), r.Spec.Path)))
 		}
 	}
 	repair, apply := driftRepair(r)
@@ -83,15 +83,15 @@ func drift(r *run.Run) (out []finding.Finding) {
 }
 
 // driftRepair returns the command that applies the spec, and the advice that goes with it.
-func driftRepair(r *run.Run) (*remedy.Repair, remedy.Text) {
-	repair := remedy.Up("apply the spec", r.Spec.Path)
-	apply := remedy.Textf("review: clusterctl plan %s; %s", r.Spec.Path, repair.Text())
+func driftRepair(r *run.Run) (*remedy.Repair, remedy.Steps) {
+	repair := remedy.Up(remedy.Do("apply the spec"), r.Spec.Path)
+	apply := remedy.Join(remedy.Do("review").Run("clusterctl", "plan", r.Spec.Path), repair.Steps())
 	if pause, paused := pending.Find(r.Unfinished, pending.PausedUpgrade); paused {
-		repair = pause.Repair("when the paused upgrade may continue")
-		apply = repair.Text()
+		repair = pause.Repair(remedy.Do("when the paused upgrade may continue"))
+		apply = repair.Steps()
 	}
 	if len(r.Refusals) > 0 {
-		apply = remedy.Textf("first follow the advice for each [refused] error; %s", apply)
+		apply = remedy.Join(remedy.Do("first follow the advice for each [refused] error"), apply)
 	}
 	return repair, apply
 }

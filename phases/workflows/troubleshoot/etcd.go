@@ -50,7 +50,7 @@ func Etcd(ctx context.Context, s session.Session) (out EtcdStatus, err error) {
 }
 
 // externalRemedy is the remedy for any problem of an external etcd.
-const externalRemedy = "ask the etcd administrator to check the member and its connectivity from the control plane"
+var externalRemedy = remedy.Do("ask the etcd administrator to check the member and its connectivity from the control plane")
 
 // EtcdMembers returns the health of each member, without comparing their data.
 func EtcdMembers(ctx context.Context, s session.Session, e *engine.Env) (out EtcdStatus, err error) {
@@ -62,7 +62,7 @@ func EtcdMembers(ctx context.Context, s session.Session, e *engine.Env) (out Etc
 		return out, remedy.With(err, externalRemedy)
 	}
 	if err != nil {
-		return out, remedy.With(err, "%s", outageRemedy(ctx, s, e))
+		return out, remedy.With(err, outageRemedy(ctx, s, e))
 	}
 	out.Quorum, out.list = quorum(list), list
 	if list.Lost() {
@@ -93,13 +93,13 @@ func EtcdMembers(ctx context.Context, s session.Session, e *engine.Env) (out Etc
 }
 
 // outageRemedy returns the remedy for an etcd without a quorum.
-func outageRemedy(ctx context.Context, s session.Session, e *engine.Env) remedy.Text {
+func outageRemedy(ctx context.Context, s session.Session, e *engine.Env) remedy.Steps {
 	sources := s.Backups().Sources(ctx, e.Clients)
 	if unread := sources.Unread(); unread != "" {
 		s.Warnf("backup", "%s", unread)
 	}
 	restore := cluster.RestoreCommand(s.Spec.Path, sources.From())
-	return remedy.Textf("start the stopped members: clusterctl up %s; if they are lost, restore the newest data: %s", s.Spec.Path, restore)
+	return remedy.Do("start the stopped members").Run("clusterctl", "up", s.Spec.Path).Then("if they are lost, restore the newest data").Run(restore...)
 }
 
 // metricsAddress is where a member serves its metrics, on its own host.
@@ -138,7 +138,7 @@ func quorum(l etcdapi.Members) string {
 // judgeMember returns the findings about one member. spec is the path of the spec.
 func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 	var out []finding.Finding
-	note := func(check string, severity finding.Severity, do remedy.Text, format string, args ...any) {
+	note := func(check string, severity finding.Severity, do remedy.Steps, format string, args ...any) {
 		out = append(out, finding.Finding{Host: m.Name, Check: check, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: do})
 	}
 	if errors.Is(err, access.ErrNoEtcdCertificate) {
@@ -146,7 +146,7 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 		return out
 	}
 	if host.IsTransport(err) {
-		note("etcd-members", finding.SeverityError, "", "cannot check this member: %v", err)
+		note("etcd-members", finding.SeverityError, nil, "cannot check this member: %v", err)
 		return out
 	}
 	if err != nil {
@@ -155,7 +155,7 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 	}
 	out = etcdapi.JudgeSpace(spec, m.Name, m.Alarms, m.Bytes, m.Quota)
 	if len(m.UnreachedPeers) > 0 {
-		note("etcd-members", finding.SeverityError, "check that port 2380 is open between the etcd hosts", "the member has no connection to %s", strings.Join(m.UnreachedPeers, ", "))
+		note("etcd-members", finding.SeverityError, remedy.Do("check that port 2380 is open between the etcd hosts"), "the member has no connection to %s", strings.Join(m.UnreachedPeers, ", "))
 	}
 	return append(out, check.EtcdLatency(m)...)
 }

@@ -43,7 +43,7 @@ func TestMemberProblemsHaveRemedies(t *testing.T) {
 	} {
 		m.Name = workflowtest.CP
 		found := judgeMember("dev.yaml", m.Health, m.err)
-		if len(found) != 1 || !strings.HasPrefix(string(found[0].Remedy), want) || found[0].Host != workflowtest.CP {
+		if len(found) != 1 || !strings.HasPrefix(found[0].Remedy.String(), want) || found[0].Host != workflowtest.CP {
 			t.Errorf("%s: findings %+v", want, found)
 		}
 	}

@@ -21,24 +21,24 @@ import (
 // systemErrors has the errors of the operating system that point to their cause, as Go prints them. Their commands only read.
 var systemErrors = []struct {
 	text    string
-	action  remedy.Text
+	action  remedy.Steps
 	command []string
 }{
-	{"no space left on device", "free up space or inodes on the full file system; if none is full, raise the inotify limits", []string{"df", "--human-readable", "--output=target,avail,iavail"}},
-	{"read-only file system", "check the disk for errors, and remount its file system for writing", []string{"findmnt", "--options", "ro"}},
-	{"input/output error", "check the host's disks for errors", []string{"journalctl", "--dmesg", "--priority=warning", "-n", "50"}},
-	{"address already in use", "stop the other process that listens on that port", []string{"ss", "-ltnp"}},
-	{"too many open files", "raise the limit of open files or of inotify instances", []string{"sysctl", "fs.file-nr", "fs.inotify"}},
-	{"cannot allocate memory", "free up memory on the host", []string{"ps", "-eo", "rss,comm", "--sort=-rss"}},
-	{"resource temporarily unavailable", "raise the limit of tasks or process IDs, or end the processes that use them up", []string{"systemd-cgtop", "--batch", "--iterations=1", "--order=tasks"}},
-	{"no ip addresses available in range", "if the node has fewer pods than addresses, delete the reservations of the pods that are gone", []string{"ls", "-lR", "/var/lib/cni/networks"}},
+	{"no space left on device", remedy.Do("free up space or inodes on the full file system").Then("if none is full, raise the inotify limits"), []string{"df", "--human-readable", "--output=target,avail,iavail"}},
+	{"read-only file system", remedy.Do("check the disk for errors, and remount its file system for writing"), []string{"findmnt", "--options", "ro"}},
+	{"input/output error", remedy.Do("check the host's disks for errors"), []string{"journalctl", "--dmesg", "--priority=warning", "-n", "50"}},
+	{"address already in use", remedy.Do("stop the other process that listens on that port"), []string{"ss", "-ltnp"}},
+	{"too many open files", remedy.Do("raise the limit of open files or of inotify instances"), []string{"sysctl", "fs.file-nr", "fs.inotify"}},
+	{"cannot allocate memory", remedy.Do("free up memory on the host"), []string{"ps", "-eo", "rss,comm", "--sort=-rss"}},
+	{"resource temporarily unavailable", remedy.Do("raise the limit of tasks or process IDs, or end the processes that use them up"), []string{"systemd-cgtop", "--batch", "--iterations=1", "--order=tasks"}},
+	{"no ip addresses available in range", remedy.Do("if the node has fewer pods than addresses, delete the reservations of the pods that are gone"), []string{"ls", "-lR", "/var/lib/cni/networks"}},
 }
 
 // systemRepair returns the repair for the operating system's error that a finding quotes, or nil.
 func systemRepair(spec string, f finding.Finding) *remedy.Repair {
 	for _, e := range systemErrors {
 		if strings.Contains(strings.ToLower(f.Reported), e.text) {
-			return &remedy.Repair{Action: remedy.Join(e.action, remedy.OnHost(remedy.Manual, "show the details on the host", spec, f.Host, e.command...).Text())}
+			return &remedy.Repair{Action: remedy.Join(e.action, remedy.OnHost(remedy.Manual, remedy.Do("show the details on the host"), spec, f.Host, e.command...).Steps())}
 		}
 	}
 	return nil

@@ -32,11 +32,11 @@ func problems(r *run.Run, seen status.Status) (out []finding.Finding) {
 			p = withUnitRepair(r, p, unit, damagedData)
 		case p.Code == status.SandboxCode:
 			p = withUnitRepair(r, p, "containerd.service", damagedLayers)
-		case p.Remedy != "" || p.Code == finding.Reachable:
+		case len(p.Remedy) > 0 || p.Code == finding.Reachable:
 		case listed:
-			p.Remedy = remedy.Textf("read the host's log: clusterctl ssh %s %s --root -- journalctl -n 50", r.Spec.Path, p.Host)
+			p.Remedy = remedy.Do("read the host's log").Run("clusterctl", "ssh", r.Spec.Path, p.Host, "--root", "--", "journalctl", "-n", "50")
 		case p.Symptom:
-			p.Remedy = remedy.Textf("read all the evidence: clusterctl doctor %s --all", r.Spec.Path)
+			p.Remedy = remedy.Do("read all the evidence").Run("clusterctl", "doctor", r.Spec.Path, "--all")
 		}
 		out = append(out, p)
 	}
@@ -50,7 +50,7 @@ func withUnitRepair(r *run.Run, p finding.Finding, unit string, damage *regexp.R
 	case slices.ContainsFunc(slices.Concat(r.Findings, r.Refusals), func(f finding.Finding) bool { return f.Host == p.Host && (f.Blocks() || f.Check == "disk") }):
 		return p
 	case hasDrifted(r, p.Host, unit):
-		repair = remedy.Up("undo the host's drift from the spec", r.Spec.Path)
+		repair = remedy.Up(remedy.Do("undo the host's drift from the spec"), r.Spec.Path)
 	case damage.MatchString(p.Reported):
 		repair = replacement(r, p.Host, unit)
 	}
@@ -58,7 +58,7 @@ func withUnitRepair(r *run.Run, p finding.Finding, unit string, damage *regexp.R
 		p.Remedy = remedy.Join(advice.UnknownCause, p.Remedy)
 		return p
 	}
-	p.Repair, p.Remedy = repair, remedy.Join(p.Remedy, repair.Text())
+	p.Repair, p.Remedy = repair, remedy.Join(p.Remedy, repair.Steps())
 	return p
 }
 
@@ -78,5 +78,5 @@ func replacement(r *run.Run, name, unit string) *remedy.Repair {
 	if dir == "" || noQuorum || c.Adoption != nil || onlyMember && c.Spec.Spec.Provider.MakesHosts() {
 		return nil
 	}
-	return remedy.ReplaceHost(remedy.Textf("if that error points to damaged data in %s, replace the host", dir), c.Spec.Path, name, flags...)
+	return remedy.ReplaceHost(remedy.Do("if that error points to damaged data in %s, replace the host", dir), c.Spec.Path, name, flags...)
 }

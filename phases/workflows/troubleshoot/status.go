@@ -142,11 +142,11 @@ func stoppedRun(last state.Run, records pending.Records) finding.Finding {
 	f := runWarning("%q %s (run %s, started %s)", "clusterctl "+last.Command, outcome, last.ID, last.Started.Format(time.DateTime))
 	switch {
 	case c == command.Restore && records.Restore.ID == "":
-		f.Remedy = remedy.Textf("the etcd data is already restored, and restoring it again would discard newer writes; finish the remaining steps: clusterctl up %s", records.Spec)
+		f.Remedy = remedy.Do("the etcd data is already restored, and restoring it again would discard newer writes").Then("finish the remaining steps").Run("clusterctl", "up", records.Spec)
 	case c == command.Restore && (records.Unapplied || records.NewerData != ""):
 		f.Remedy = pending.List(records)[0].Advice()
 	default:
-		f.Remedy = "run that command again to continue"
+		f.Remedy = remedy.Do("run that command again to continue")
 		if resume := last.Rollout.Command(records.Spec); resume != nil && !ended {
 			f.Repair = c.Repair(f.Remedy, resume)
 		}

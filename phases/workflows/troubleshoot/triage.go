@@ -25,7 +25,7 @@ func Triage(ctx context.Context, s session.Session, t triage.Target) (out triage
 			Spec: s.Spec.Path, Now: time.Now(), HideLogs: hideLogs,
 		}.To(ctx, t)
 		if err != nil {
-			return remedy.With(err, "check the cluster's health: clusterctl status %s", s.Spec.Path)
+			return remedy.With(err, remedy.Do("check the cluster's health").Run("clusterctl", "status", s.Spec.Path))
 		}
 		return nil
 	})

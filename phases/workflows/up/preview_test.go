@@ -46,7 +46,7 @@ func TestHostsGetBinariesOfTheirArchitecture(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if i := slices.IndexFunc(v.Findings, func(f finding.Finding) bool { return f.Host == workflowtest.Worker && f.Check == "architecture" }); i < 0 || !strings.Contains(string(v.Findings[i].Remedy), "--arch amd64") {
+	if i := slices.IndexFunc(v.Findings, func(f finding.Finding) bool { return f.Host == workflowtest.Worker && f.Check == "architecture" }); i < 0 || !strings.Contains(v.Findings[i].Remedy.String(), "--arch amd64") {
 		t.Errorf("findings without a bundle for it: %v", v.Findings)
 	}
 	built, err := sim.WriteBundle(workflowtest.BundleDir(o.Spec.Path), o.Spec.Spec.Kubernetes.Version, "amd64")
@@ -103,7 +103,7 @@ func TestQuotaBelowTheDatabaseSizeIsRefused(t *testing.T) {
 		}
 		found := slices.DeleteFunc(v.Findings, func(f finding.Finding) bool {
 			return f.Check != "etcd-space" || f.Severity != finding.SeverityError ||
-				!strings.Contains(string(f.Remedy), "set a larger quota, or free unused space first: clusterctl etcd defrag ")
+				!strings.Contains(f.Remedy.String(), "set a larger quota, or free unused space first: clusterctl etcd defrag ")
 		})
 		if len(found) != want || !v.Changes() {
 			t.Errorf("quota %s: findings %v, want %d", quota, found, want)
@@ -160,7 +160,7 @@ func TestHostAtTheAddressOfARemovedOneIsNotCleanedUp(t *testing.T) {
 	for s := range engine.Each(v.Planned) {
 		t.Errorf("%s %s", s.Verb, s.Key)
 	}
-	if want := "its address was reassigned to " + workflowtest.Worker + "; if the removed machine is still running, shut it down"; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
+	if want := "its address was reassigned to " + workflowtest.Worker + "; if the removed machine is still running, shut it down"; !slices.ContainsFunc(v.Notes.Strings(), func(n string) bool { return strings.HasSuffix(n, want) }) {
 		t.Errorf("notes %q, want one that ends in %q", v.Notes, want)
 	}
 }
@@ -194,7 +194,7 @@ func TestExpressionsThatDoNotCompileAreRefused(t *testing.T) {
 		"spec.authentication.jwt[0].claimMappings.username.expression: compilation failed: ERROR: <input>:1:15: Syntax error",
 		"spec.authorization.webhooks[0].matchConditions[1].expression: compilation failed: ERROR: <input>:1:8: undefined field 'nobody'",
 	} {
-		if r := refused[i]; !strings.Contains(r.Message, want) || r.Remedy != "see the CEL reference: https://kubernetes.io/docs/reference/using-api/cel" {
+		if r := refused[i]; !strings.Contains(r.Message, want) || r.Remedy.String() != "see the CEL reference: https://kubernetes.io/docs/reference/using-api/cel" {
 			t.Errorf("%+v, want %q", r, want)
 		}
 	}

@@ -44,5 +44,5 @@ func verifyOffSiteBackup(ctx context.Context, r *run.Run) (err error) {
 		return nil
 	}
 	// The cause is not wrapped, because its exit code could claim that nothing has changed.
-	return remedy.With(fmt.Errorf("the spec is applied, but the off-site backup does not work: %v", err), "fix the cause, then run: clusterctl up %s", r.Spec.Path)
+	return remedy.With(fmt.Errorf("the spec is applied, but the off-site backup does not work: %v", err), remedy.Do("fix the cause, then run").Run("clusterctl", "up", r.Spec.Path))
 }

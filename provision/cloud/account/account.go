@@ -112,7 +112,7 @@ func (r *Report) Denied(permissions ...string) {
 		r.warn(fmt.Sprintf(`the credentials do not allow %s, which "up" requires`, strings.Join(permissions, ", ")))
 	default:
 		r.Problem("the credentials do not allow %s; %s", strings.Join(permissions, ", "),
-			remedy.Text("grant the documented permissions; if a condition or another resource grants them, set skipChecks: [permissions]"))
+			remedy.Do("grant the documented permissions").Then("if a condition or another resource grants them, set skipChecks: [permissions]"))
 	}
 }
 
@@ -173,19 +173,19 @@ func (c checker) image(ctx context.Context, id string) (image Image, err error) 
 func (c checker) checkMachine(ctx context.Context, m Machine) MachineType {
 	size, err := c.machineType(ctx, m)
 	if errors.Is(err, ErrNotFound) {
-		c.report.Problem("the machine type %s is not available in %s; %s", m.Type, cmp.Or(m.Zone, "the region"), remedy.Text("choose another machine type or zone"))
+		c.report.Problem("the machine type %s is not available in %s; %s", m.Type, cmp.Or(m.Zone, "the region"), remedy.Do("choose another machine type or zone"))
 	} else if err != nil {
 		c.report.Unchecked("the machine type "+m.Type, err)
 	}
 	name := path.Base(m.Image)
 	image, err := c.image(ctx, m.Image)
 	if errors.Is(err, ErrNotFound) {
-		c.report.Problem("the image %s does not exist or is not shared with the account; %s", name, remedy.Text("name an available image in the spec"))
+		c.report.Problem("the image %s does not exist or is not shared with the account; %s", name, remedy.Do("name an available image in the spec"))
 	} else if err != nil {
 		c.report.Unchecked("the image "+name, err)
 	}
 	if image.Retired {
-		c.report.Problem("the image %s is obsolete, so no machine can boot from it; %s", name, remedy.Text("name an available image in the spec"))
+		c.report.Problem("the image %s is obsolete, so no machine can boot from it; %s", name, remedy.Do("name an available image in the spec"))
 	}
 	if image.Architecture != "" && len(size.Architectures) > 0 && !slices.Contains(size.Architectures, image.Architecture) {
 		c.report.Problem("the machine type %s cannot run the %s image %s", m.Type, image.Architecture, name)
@@ -206,6 +206,6 @@ func (c checker) checkQuota(ctx context.Context, name string, need int) {
 		c.report.Unchecked("the quota "+name, err)
 	case quota.Used+need > quota.Limit:
 		c.report.Problem("the quota %s is %d with %d in use, but the plan needs %d more; %s", name, quota.Limit, quota.Used, need,
-			remedy.Text("raise the quota, or reduce what the spec needs; to continue anyway, set skipChecks: [quotas]"))
+			remedy.Do("raise the quota, or reduce what the spec needs").Then("to continue anyway, set skipChecks: [quotas]"))
 	}
 }

@@ -153,7 +153,7 @@ func (b *builder) claim(kind, name string, ids []string) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("AWS has %d resources named %s with the tag %s=%s: %s", len(ids), name, clusterTag, b.name, strings.Join(ids, ", ")),
-		"delete all but one")
+		remedy.Do("delete all but one"))
 }
 
 // lookForMachines compares the machines in the cloud with those in the state. One that is missing

@@ -38,7 +38,7 @@ func (c *client) CheckAccess(ctx context.Context, created []account.Resource, re
 		case response.Code == "UnauthorizedOperation":
 			report.Denied("ec2:" + action)
 		case response.Code == "InvalidParameterCombination" && strings.Contains(response.Message, "Free Tier"): // It has no code of its own.
-			report.Problem("the account's Free plan does not allow the machine type %s; %s", r.Text("instanceType"), remedy.Text("choose an eligible type, or upgrade the account's plan"))
+			report.Problem("the account's Free plan does not allow the machine type %s; %s", r.Text("instanceType"), remedy.Do("choose an eligible type, or upgrade the account's plan"))
 		default:
 			report.Unchecked("the permission ec2:"+action, err)
 		}

@@ -37,9 +37,12 @@ var _ auto.PulumiCommand = (*command)(nil)
 // MissingError says that the CLI is not installed.
 type MissingError struct{ Built string }
 
-func (e *MissingError) Error() string {
-	return fmt.Sprintf("the Pulumi CLI is neither on PATH nor at %s; %s", e.Built,
-		remedy.Text("build the pinned version: clusterctl bundle pulumi; or install it (https://www.pulumi.com/docs/install)"))
+func (e *MissingError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *MissingError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("the Pulumi CLI is neither on PATH nor at %s", e.Built).
+		With(remedy.Do("build the pinned version").Run("clusterctl", "bundle", "pulumi").Then("or install it (https://www.pulumi.com/docs/install)"))}
 }
 
 // OldestCLI is the first version of the Pulumi CLI that has --exclude (3.158) and can update a resource while it imports it (3.174).
@@ -62,7 +65,7 @@ func findCommand(ctx context.Context, built string, env []string) (*command, err
 		return nil, fmt.Errorf("cannot get the version of %s: unexpected output %q", path, strings.TrimSpace(out))
 	}
 	if c.version.Major != 3 || c.version.LT(semver.MustParse(OldestCLI)) {
-		return nil, remedy.With(fmt.Errorf("%s has version %s, but version 3 is required, %s or later", path, c.version, OldestCLI), "build version 3 to use instead: clusterctl bundle pulumi")
+		return nil, remedy.With(fmt.Errorf("%s has version %s, but version 3 is required, %s or later", path, c.version, OldestCLI), remedy.Do("build version 3 to use instead").Run("clusterctl", "bundle", "pulumi"))
 	}
 	return c, nil
 }

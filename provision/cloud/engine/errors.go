@@ -17,13 +17,16 @@ type PassphraseError struct {
 	Missing bool
 }
 
-func (e *PassphraseError) Error() string {
+func (e *PassphraseError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *PassphraseError) Explain() remedy.Problems {
 	if e.Missing {
-		return fmt.Sprintf("the Pulumi state is encrypted, and its passphrase file %s is missing; %s", e.Path,
-			remedy.Text("restore the file from a backup, or set PULUMI_CONFIG_PASSPHRASE"))
+		return remedy.Problems{remedy.Problemf("the Pulumi state is encrypted, and its passphrase file %s is missing", e.Path).
+			With(remedy.Do("restore the file from a backup, or set PULUMI_CONFIG_PASSPHRASE"))}
 	}
-	return fmt.Sprintf("the passphrase of the Pulumi state is incorrect, and nothing was changed; %s",
-		remedy.Textf("restore %s from a backup, or set the correct passphrase in PULUMI_CONFIG_PASSPHRASE", e.Path))
+	return remedy.Problems{remedy.Problemf("the passphrase of the Pulumi state is incorrect, and nothing was changed").
+		With(remedy.Do("restore %s from a backup, or set the correct passphrase in PULUMI_CONFIG_PASSPHRASE", e.Path))}
 }
 
 // ExitCode is the contract's code for what is refused.
@@ -36,10 +39,12 @@ type PluginError struct {
 	Text          string // what the engine says
 }
 
-func (e *PluginError) Error() string {
-	return fmt.Sprintf("cannot download the Pulumi plugin that manages this cloud: %s\n%s", e.Text,
-		remedy.Textf("install the plugin (add --file ARCHIVE if this machine is offline): PULUMI_HOME=%s %s plugin install resource %s %s",
-			e.Home, e.CLI, e.Name, e.Version))
+func (e *PluginError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *PluginError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("cannot download the Pulumi plugin that manages this cloud: %s", e.Text).
+		With(remedy.Do("install the plugin (add --file ARCHIVE if this machine is offline)").Run("env", "PULUMI_HOME="+e.Home, e.CLI, "plugin", "install", "resource", e.Name, e.Version))}
 }
 
 // noPlugin is how the engine says which plugin it has not, whether it may fetch it or not.
@@ -61,8 +66,11 @@ func (e *Engine) lacks(text string) (*PluginError, bool) {
 // CredentialsError says that the cloud does not let us in.
 type CredentialsError struct{ Text string }
 
-func (e *CredentialsError) Error() string {
-	return fmt.Sprintf("cannot authenticate to the cloud: %s; %s", e.Text, remedy.Text("set or renew the cloud credentials, and run the same command again"))
+func (e *CredentialsError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *CredentialsError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("cannot authenticate to the cloud: %s", e.Text).With(remedy.Do("set or renew the cloud credentials, and run the same command again"))}
 }
 
 // ExitCode is the contract's code for a host, here the cloud, that refuses.
@@ -122,7 +130,7 @@ func (e *Engine) explain(doing string, err error, problems []problem) error {
 	}
 	if len(problems) == 0 {
 		if strings.Contains(text, "signal: ") {
-			return remedy.With(fmt.Errorf("%s: the Pulumi CLI was killed", doing), "run the same command again to continue")
+			return remedy.With(fmt.Errorf("%s: the Pulumi CLI was killed", doing), remedy.Do("run the same command again to continue"))
 		}
 		reason := lineWith(text, "error:")
 		for _, prefix := range []string{"stderr: ", "error: ", "could not import deployment: "} {

@@ -23,9 +23,12 @@ import (
 // LockedError says that another run of the engine has the state.
 type LockedError struct{ Owner string }
 
-func (e *LockedError) Error() string {
-	return fmt.Sprintf("the Pulumi state is locked by %s; %s", e.Owner,
-		remedy.Text("wait for that run to finish; if you are sure that it has stopped, release the lock: clusterctl unlock SPEC"))
+func (e *LockedError) Error() string { return e.Explain().Error() }
+
+// Explain implements remedy.Explainer.
+func (e *LockedError) Explain() remedy.Problems {
+	return remedy.Problems{remedy.Problemf("the Pulumi state is locked by %s", e.Owner).
+		With(remedy.Do("wait for that run to finish").Then("if you are sure that it has stopped, release the lock").Run("clusterctl", "unlock", "SPEC"))}
 }
 
 // ExitCode is the contract's code for a lock.

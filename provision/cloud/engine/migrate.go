@@ -37,8 +37,8 @@ func (e *Engine) CheckLocation(ctx context.Context) error {
 	if here, err := e.local().State(ctx); err != nil || len(here.Things)+len(here.Pending) == 0 {
 		return err
 	}
-	return remedy.Refuse("the spec names a Pulumi backend, but the Pulumi state is still in %s; %s", e.stateDir(),
-		remedy.Text("move it: clusterctl state migrate SPEC"))
+	return remedy.With(remedy.Refuse("the spec names a Pulumi backend, but the Pulumi state is still in %s", e.stateDir()),
+		remedy.Do("move it").Run("clusterctl", "state", "migrate", "SPEC"))
 }
 
 // Migrate copies the stack from the state directory to the backend, verifies the copy and deletes the original. It reports
@@ -89,11 +89,12 @@ func (e *Engine) copyStack(ctx context.Context, from, to auto.Stack, keepDestina
 	case occupied && (keepDestination || sameDeployment(source, target)):
 		return nil
 	case occupied:
-		return remedy.Refuse("the Pulumi backend already has a different stack named %s, so neither stack was changed; %s", e.o.Stack,
-			remedy.Text("if it is this cluster's current stack, delete the local one: clusterctl state migrate SPEC --keep-destination; otherwise use another backend"))
+		return remedy.With(remedy.Refuse("the Pulumi backend already has a different stack named %s, so neither stack was changed", e.o.Stack),
+			remedy.Do("if it is this cluster's current stack, delete the local one").Run("clusterctl", "state", "migrate", "SPEC", "--keep-destination").
+				Then("otherwise use another backend"))
 	case len(source.PendingOperations) > 0: // An import discards them, and with them the only trace of those resources.
-		return remedy.Refuse("the Pulumi state has unfinished cloud operations; %s",
-			remedy.Text("remove the backend from the spec and run \"up\" to finish them, then migrate"))
+		return remedy.With(remedy.Refuse("the Pulumi state has unfinished cloud operations"),
+			remedy.Do("remove the backend from the spec and run \"up\" to finish them, then migrate"))
 	}
 	if err := to.Import(ctx, exported); err != nil {
 		return e.explain("cannot write the Pulumi state", err, nil)

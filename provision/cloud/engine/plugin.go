@@ -99,8 +99,8 @@ func (e *Engine) VerifyPlugin(ctx context.Context, p Plugin) error {
 		return fmt.Errorf("cannot verify the Pulumi plugin: %w", err)
 	}
 	if want := strings.TrimSpace(string(recorded)); have != want {
-		return remedy.Refuse("the Pulumi plugin %s has the digest %s, but this cluster recorded %s; %s", path, have, want,
-			remedy.Textf("reinstall the plugin from a trusted source; to trust this file instead, delete %s", e.digestPath(p)))
+		return remedy.With(remedy.Refuse("the Pulumi plugin %s has the digest %s, but this cluster recorded %s", path, have, want),
+			remedy.Do("reinstall the plugin from a trusted source").Then("to trust this file instead, delete %s", e.digestPath(p)))
 	}
 	return nil
 }

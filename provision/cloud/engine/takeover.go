@@ -49,7 +49,7 @@ func (e *Engine) add(d *apitype.DeploymentV3, things []Thing) (urns []string, er
 	}
 	if provider == "" {
 		return nil, remedy.With(errors.New("cannot delete the leftover cloud resources: the cluster state has no cloud provider settings"),
-			"delete the leftover resources in the cloud console, and run the same command again")
+			remedy.Do("delete the leftover resources in the cloud console, and run the same command again"))
 	}
 	for _, t := range things {
 		urn := resource.NewURN(tokens.QName(e.o.Stack), project, "", tokens.Type(t.Type), t.Name)

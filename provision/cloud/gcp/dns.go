@@ -62,6 +62,6 @@ func (b *builder) refuseForeignRecord(addressName, fqdn string) error {
 	if slices.Equal(record.Rrdatas, []string{ours.Address}) {
 		return nil
 	}
-	return remedy.Refuse("spec.provider.gcp.dnsZone: zone %s already has an A record for %s that does not point to this cluster; %s", b.g.DNSZone, fqdn,
-		remedy.Text("delete that record, or choose another spec.controlPlane.endpoint"))
+	return remedy.With(remedy.Refuse("spec.provider.gcp.dnsZone: zone %s already has an A record for %s that does not point to this cluster", b.g.DNSZone, fqdn),
+		remedy.Do("delete that record, or choose another spec.controlPlane.endpoint"))
 }

@@ -66,7 +66,7 @@ func (c *client) reportDisabled(called api, err error, report *account.Report) b
 		return false
 	}
 	report.Problem("the API %s is disabled; %s", called.service,
-		remedy.Textf("enable it, also in the project of your service account: gcloud services enable %s --project %s", called.service, c.cluster.Spec.Provider.GCP.Project))
+		remedy.Do("enable it, also in the project of your service account").Run("gcloud", "services", "enable", called.service, "--project", c.cluster.Spec.Provider.GCP.Project))
 	return true
 }
 

@@ -49,5 +49,5 @@ func (c Cluster) Images(from ImageSource) (byPool, found map[string]string, err 
 
 func (c Cluster) noteNewer(has, newest, field string) {
 	*c.Notes = append(*c.Notes, fmt.Sprintf("a newer image is available (%s), but existing and new hosts still use %s; %s", newest, has,
-		remedy.Textf("to use the newer image, set it in %s; then replace the hosts one at a time: clusterctl replace %s HOST --force", field, c.Spec.Path)))
+		remedy.Do("to use the newer image, set it in %s", field).Then("then replace the hosts one at a time").Run("clusterctl", "replace", c.Spec.Path, "HOST", "--force")))
 }

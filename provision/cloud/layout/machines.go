@@ -182,7 +182,7 @@ func Allocate(machines []Machine, ranges []netip.Prefix, have map[string]netip.A
 			a = a.Next()
 		}
 		if !ranges[m.Zone].Contains(a.Next()) { // the last one is the broadcast address, if any
-			return remedy.With(fmt.Errorf("the range %s has no address left for host %s", ranges[m.Zone], m.Name), "use a larger network, or fewer hosts in a zone")
+			return remedy.With(fmt.Errorf("the range %s has no address left for host %s", ranges[m.Zone], m.Name), remedy.Do("use a larger network, or fewer hosts in a zone"))
 		}
 		m.Address, taken[a], next[ranges[m.Zone]] = a, true, a.Next()
 	}

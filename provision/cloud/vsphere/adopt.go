@@ -55,8 +55,8 @@ func (b *builder) lookForMachines() error {
 		}
 	}
 	if len(foreign) > 0 {
-		return remedy.Refuse("cannot adopt virtual machines that lack the annotation of cluster %s: %s; %s", b.name, strings.Join(foreign, ", "),
-			remedy.Text("delete each VM that is an incomplete clone, and move the others out of the cluster's folder"))
+		return remedy.With(remedy.Refuse("cannot adopt virtual machines that lack the annotation of cluster %s: %s", b.name, strings.Join(foreign, ", ")),
+			remedy.Do("delete each VM that is an incomplete clone, and move the others out of the cluster's folder"))
 	}
 	if len(strangers) > 0 {
 		return &layout.StrangersError{Cloud: "the vCenter", Cluster: b.name, Mark: "with the cluster's host names", IDs: strangers}

@@ -52,7 +52,7 @@ func login(ctx context.Context, s *spec.Cluster, getenv func(string) string) (*g
 	}
 	vim, err := vim25.NewClient(ctx, transport)
 	if err != nil && soap.IsCertificateUntrusted(err) {
-		return nil, remedy.With(fmt.Errorf("cannot connect to %s: %w", v.Server, err), "set spec.provider.vsphere.caPath to the root certificate of that server")
+		return nil, remedy.With(fmt.Errorf("cannot connect to %s: %w", v.Server, err), remedy.Do("set spec.provider.vsphere.caPath to the root certificate of that server"))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to %s: %w", v.Server, err)

@@ -225,11 +225,11 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 	proven := len(p.c.Seen.Machines) > 0 && p.c.Seen.Images[p.v.Template] != ""
 	if (vm.Config.Tools == nil || vm.Config.Tools.ToolsVersion == 0) && !proven && !p.skips("guest-tools") {
 		p.add("template", fmt.Sprintf("vCenter reports no VMware Tools in %s; %s", p.v.Template,
-			remedy.Text("install open-vm-tools in the template; if the tools are installed but the template has never been booted, set skipChecks: [guest-tools]")))
+			remedy.Do("install open-vm-tools in the template").Then("if the tools are installed but the template has never been booted, set skipChecks: [guest-tools]")))
 	}
 	if app := vm.Config.VAppConfig; app != nil && len(app.GetVmConfigInfo().OvfEnvironmentTransport) > 0 {
 		p.c.Note(fmt.Sprintf("template %s has vApp options, which can make cloud-init ignore clusterctl's settings on new VMs; %s", p.v.Template,
-			remedy.Text("disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list")))
+			remedy.Do("disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list")))
 		if p.folder != nil && slices.Equal(app.GetVmConfigInfo().OvfEnvironmentTransport, []string{"iso"}) {
 			p.require(ctx, "folder", p.folder, cdromPrivileges()...)
 		}
@@ -255,7 +255,7 @@ func (p *preflight) checkDisks(devices object.VirtualDeviceList) {
 		return
 	}
 	if _, scsi := devices.FindByKey(disks[0].GetVirtualDevice().ControllerKey).(types.BaseVirtualSCSIController); !scsi {
-		p.add("template", fmt.Sprintf("the disk of %s is not on a SCSI controller; %s", p.v.Template, remedy.Text("attach the disk to a VMware Paravirtual controller")))
+		p.add("template", fmt.Sprintf("the disk of %s is not on a SCSI controller; %s", p.v.Template, remedy.Do("attach the disk to a VMware Paravirtual controller")))
 	}
 	need := (disks[0].(*types.VirtualDisk).CapacityInKB*1024 + gib - 1) / gib
 	for _, m := range p.machines {

@@ -27,7 +27,7 @@ func (p *preflight) checkStorageDriver(ctx context.Context, getenv func(string) 
 		pool.AppendCertsFromPEM(pem)
 		transport.DefaultTransport().TLSClientConfig.RootCAs = pool
 	} else if !p.v.AllowUnverifiedTLS {
-		p.c.Note("the CSI driver does not use the CAs of this machine; " + string(remedy.Text("if vCenter's certificate is not from a public CA, set spec.provider.vsphere.caPath")))
+		p.c.Note("the CSI driver does not use the CAs of this machine; " + remedy.Do("if vCenter's certificate is not from a public CA, set spec.provider.vsphere.caPath").String())
 	}
 	vim, err := vim25.NewClient(ctx, transport)
 	if err != nil {

@@ -149,8 +149,8 @@ func (b *builder) origin() error {
 		return fmt.Errorf("cannot look up template %s in vCenter: %w", b.v.Template, err)
 	case known != "":
 		if b.c.Notes != nil && err == nil && b.template.Id != known {
-			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s was replaced in vCenter, but this cluster still refers to the original; %s", b.v.Template, remedy.Textf("to use the new template, give it a different name "+
-				"and update spec.provider.vsphere.template; then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
+			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s was replaced in vCenter, but this cluster still refers to the original; %s", b.v.Template, remedy.Do("to use the new template, give it a different name and update spec.provider.vsphere.template").
+				Then("then replace the hosts one at a time").Run("clusterctl", "replace", b.c.Spec.Path, "HOST", "--force")))
 		}
 		b.template.Id = known
 	case b.template.Id == "":

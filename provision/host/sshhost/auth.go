@@ -20,12 +20,12 @@ import (
 // advisedError gives an error the remedy that remedyOf returns.
 type advisedError struct {
 	err  error
-	next remedy.Text
+	next remedy.Steps
 }
 
-func (e *advisedError) Error() string       { return e.err.Error() }
-func (e *advisedError) Unwrap() error       { return e.err }
-func (e *advisedError) remedy() remedy.Text { return e.next }
+func (e *advisedError) Error() string        { return e.err.Error() }
+func (e *advisedError) Unwrap() error        { return e.err }
+func (e *advisedError) remedy() remedy.Steps { return e.next }
 
 // loginError says that the server took none of the keys.
 type loginError struct {
@@ -49,14 +49,14 @@ func (e *loginError) Error() string {
 func (e *loginError) Unwrap() error        { return e.err }
 func (e *loginError) Is(target error) bool { return target == host.ErrKeysRefused }
 
-func (e *loginError) remedy() remedy.Text {
+func (e *loginError) remedy() remedy.Steps {
 	if len(e.invalid) > 0 {
-		return "request a new certificate from your SSH CA"
+		return remedy.Do("request a new certificate from your SSH CA")
 	}
 	if len(e.offered) > 1 {
-		return "set keyPath to the correct key, or add one of the offered keys to the user's authorized_keys; also check the spec's user"
+		return remedy.Do("set keyPath to the correct key, or add one of the offered keys to the user's authorized_keys").Then("also check the spec's user")
 	}
-	return remedy.Textf("add the key to %s's authorized_keys on the host, or set keyPath to another key; also check the spec's user", e.user)
+	return remedy.Do("add the key to %s's authorized_keys on the host, or set keyPath to another key", e.user).Then("also check the spec's user")
 }
 
 // credentials is what one connecting may offer. Keys are offered in order, over several logins
@@ -211,7 +211,7 @@ func (k *offeredKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm st
 	if err != nil {
 		k.creds.err = fmt.Errorf("cannot sign the SSH login request with key %s: %w", name, err)
 		if _, fromFile := errors.AsType[*KeyError](err); !fromFile {
-			k.creds.err = &advisedError{err: k.creds.err, next: "unlock your SSH agent or security key and approve the login, or set keyPath to another key"}
+			k.creds.err = &advisedError{err: k.creds.err, next: remedy.Do("unlock your SSH agent or security key and approve the login, or set keyPath to another key")}
 		}
 		return nil, err
 	}
@@ -268,6 +268,6 @@ func (e *factorError) Error() string {
 	return fmt.Sprintf("the server accepted the key but requires a second factor (%q): %v", strings.TrimSpace(e.question), e.err)
 }
 func (e *factorError) Unwrap() error { return e.err }
-func (e *factorError) remedy() remedy.Text {
-	return "run in a terminal, or use an account that requires only a key"
+func (e *factorError) remedy() remedy.Steps {
+	return remedy.Do("run in a terminal, or use an account that requires only a key")
 }

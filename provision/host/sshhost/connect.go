@@ -228,8 +228,8 @@ type bastionError struct{ failed *host.UnreachableError }
 func (e *bastionError) Error() string {
 	return fmt.Sprintf("through %s (%s): %v", e.failed.Host, e.failed.Addr, e.failed.Err)
 }
-func (e *bastionError) Unwrap() error       { return e.failed }
-func (e *bastionError) remedy() remedy.Text { return e.failed.Remedy }
+func (e *bastionError) Unwrap() error        { return e.failed }
+func (e *bastionError) remedy() remedy.Steps { return e.failed.Remedy }
 
 func (h *Host) throughJump(err error) error {
 	if failed, ok := errors.AsType[*host.UnreachableError](err); ok {
@@ -400,31 +400,31 @@ func (e *slowLoginError) Error() string {
 	return text
 }
 
-func (e *slowLoginError) remedy() remedy.Text {
+func (e *slowLoginError) remedy() remedy.Steps {
 	if !e.person {
-		return "check the host's DNS servers and PAM modules for delays, or set \"UseDNS no\" in sshd_config"
+		return remedy.Do("check the host's DNS servers and PAM modules for delays, or set \"UseDNS no\" in sshd_config")
 	}
-	return "run the command again, then touch your security key or answer the SSH prompt"
+	return remedy.Do("run the command again, then touch your security key or answer the SSH prompt")
 }
 
 // remedyOf finds what to do next about an error of this package.
-func remedyOf(err error) remedy.Text {
-	var r interface{ remedy() remedy.Text }
+func remedyOf(err error) remedy.Steps {
+	var r interface{ remedy() remedy.Steps }
 	if errors.As(err, &r) {
 		return r.remedy()
 	}
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "check that sshd is running and that the address and port are correct; if a firewall limits the rate of SSH connections, wait 30 seconds"
+		return remedy.Do("check that sshd is running and that the address and port are correct").Then("if a firewall limits the rate of SSH connections, wait 30 seconds")
 	case errors.Is(err, syscall.ENETUNREACH):
-		return "check this machine's network or VPN for a route to the host"
+		return remedy.Do("check this machine's network or VPN for a route to the host")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded),
 		errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ETIMEDOUT):
-		return "check that the host is up and that no firewall blocks SSH"
+		return remedy.Do("check that the host is up and that no firewall blocks SSH")
 	}
 	var dns *net.DNSError
 	if errors.As(err, &dns) && dns.IsNotFound {
-		return "check the hostname in the spec, or use an IP address instead"
+		return remedy.Do("check the hostname in the spec, or use an IP address instead")
 	}
-	return ""
+	return nil
 }

@@ -41,7 +41,7 @@ func (h *Host) dialRaw(ctx context.Context, network, addr string) (net.Conn, err
 			return nil, ctx.Err()
 		case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
 			return nil, remedy.With(fmt.Errorf("dial %s from %s: %w: %w", addr, h.name, host.ErrForwarding, err),
-				"check AllowTcpForwarding, DisableForwarding and PermitOpen in the host's sshd_config, and the login key's options in authorized_keys")
+				remedy.Do("check AllowTcpForwarding, DisableForwarding and PermitOpen in the host's sshd_config, and the login key's options in authorized_keys"))
 		case errors.As(err, &refused) && refused.Reason == ssh.ConnectionFailed:
 			return nil, fmt.Errorf("dial %s from %s: %w", addr, h.name, connectError{refused})
 		case errors.As(err, &refused), !l.isGone():

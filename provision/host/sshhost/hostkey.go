@@ -43,18 +43,16 @@ func (e *HostKeyError) Error() string {
 	return fmt.Sprintf("host key changed: the host presented %s, but the known key is %s", e.Shown, strings.Join(e.Known, ", "))
 }
 
-func (e *HostKeyError) remedy() remedy.Text {
+func (e *HostKeyError) remedy() remedy.Steps {
 	name := knownhosts.Normalize(e.Addr)
 	if len(e.Known) > 0 {
-		return remedy.Textf("if the machine was recreated, run: ssh-keygen -R %s -f %s; otherwise this may be a man-in-the-middle attack",
-			name, e.File)
+		return remedy.Do("if the machine was recreated, run").Run("ssh-keygen", "-R", name, "-f", e.File).Then("otherwise this may be a man-in-the-middle attack")
 	}
 	at, port, _ := net.SplitHostPort(e.Addr) // made by JoinHostPort
 	if e.Proxied {                           // The command may contain a secret, so the message omits it.
-		return "verify this fingerprint on the host's console, then accept the key by connecting once through the proxy command: clusterctl ssh SPEC HOST"
+		return remedy.Do("verify this fingerprint on the host's console, then accept the key by connecting once through the proxy command").Run("clusterctl", "ssh", "SPEC", "HOST")
 	}
-	return remedy.Textf("verify this fingerprint on the host's console, then connect once to accept the key: ssh -o UserKnownHostsFile=%s %s",
-		remedy.Command{`"` + e.File + `"`}, append(slices.Clone(e.Way), "-p", port, e.User+"@"+at))
+	return remedy.Do("verify this fingerprint on the host's console, then connect once to accept the key").Run("ssh", "-o", `UserKnownHostsFile="`+e.File+`"`).Args(append(slices.Clone(e.Way), "-p", port, e.User+"@"+at)...)
 }
 
 // hostKeyCheck is the check of one handshake. passed and err say how it went.
@@ -83,7 +81,7 @@ func (h *Host) hostKeyCheck(remote net.Addr) (*hostKeyCheck, error) {
 	}
 	db, err := h.knownHosts()
 	if err != nil {
-		return nil, &advisedError{err: fmt.Errorf("cannot read known hosts: %w", err), next: "check the permissions and contents of that file on this machine"}
+		return nil, &advisedError{err: fmt.Errorf("cannot read known hosts: %w", err), next: remedy.Do("check the permissions and contents of that file on this machine")}
 	}
 	name := h.addr
 	if len(db.HostKeyAlgorithms(name)) == 0 {
@@ -150,7 +148,7 @@ func (h *Host) hostKeyError(err error, key ssh.PublicKey) error {
 	if r, ok := errors.AsType[*xknownhosts.RevokedError](err); ok {
 		return &advisedError{
 			err:  fmt.Errorf("host key %s is marked as revoked in %s:%d", describe(key), r.Revoked.Filename, r.Revoked.Line),
-			next: "give the host a new SSH host key, and add the new key to known_hosts",
+			next: remedy.Do("give the host a new SSH host key, and add the new key to known_hosts"),
 		}
 	}
 	var ke *xknownhosts.KeyError
@@ -174,12 +172,12 @@ func hostCertificateError(cert *ssh.Certificate, err error) error {
 	if end := int64(cert.ValidBefore); end >= 0 && end <= time.Now().Unix() { // negative: it never expires
 		return &advisedError{
 			err:  fmt.Errorf("the SSH host certificate expired at %s", time.Unix(end, 0).UTC().Format(time.RFC3339)),
-			next: "renew the certificate on the host and reload sshd",
+			next: remedy.Do("renew the certificate on the host and reload sshd"),
 		}
 	}
 	return &advisedError{
 		err:  fmt.Errorf("cannot verify the SSH host certificate: %w", err),
-		next: "check the host's certificate and the @cert-authority line in known_hosts",
+		next: remedy.Do("check the host's certificate and the @cert-authority line in known_hosts"),
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 type KeyError struct {
 	Path   string
 	Reason string
-	Remedy remedy.Text
+	Remedy remedy.Steps
 	Err    error
 }
 
@@ -32,8 +32,8 @@ func (e *KeyError) Error() string {
 	return fmt.Sprintf("key %s: %s", e.Path, e.Reason)
 }
 
-func (e *KeyError) Unwrap() error       { return e.Err }
-func (e *KeyError) remedy() remedy.Text { return e.Remedy }
+func (e *KeyError) Unwrap() error        { return e.Err }
+func (e *KeyError) remedy() remedy.Steps { return e.Remedy }
 
 // keyring reads key files. It asks for the passphrase of each once, and knows which key was
 // last good for a login user.
@@ -98,7 +98,7 @@ func (r *keyring) key(path, full string, held []ssh.Signer, agentErr error) (ssh
 		if cause, ok := errors.AsType[*fs.PathError](err); ok && cause.Path == path { // KeyError already names the file
 			reason = cause.Err
 		}
-		return nil, &KeyError{Path: path, Reason: reason.Error(), Remedy: "check keyPath", Err: err}
+		return nil, &KeyError{Path: path, Reason: reason.Error(), Remedy: remedy.Do("check keyPath"), Err: err}
 	}
 	if pub, _, _, _, err := ssh.ParseAuthorizedKey(content); err == nil {
 		if cert, ok := pub.(*ssh.Certificate); ok {
@@ -116,7 +116,7 @@ func agents(path string, pub ssh.PublicKey, held []ssh.Signer, agentErr error) (
 	}
 	return nil, &KeyError{Path: path, Err: agentErr,
 		Reason: "the private key is not available" + because(agentErr),
-		Remedy: "add the private key with ssh-add, or set keyPath to the private key file"}
+		Remedy: remedy.Do("add the private key with ssh-add, or set keyPath to the private key file")}
 }
 
 func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, agentErr error) (ssh.Signer, error) {
@@ -134,7 +134,7 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	}
 	if !isLocked {
 		return nil, &KeyError{Path: path, Reason: "unsupported or invalid key format (" + err.Error() + ")", Err: err,
-			Remedy: "set keyPath to a private key in OpenSSH or PEM format; for a hardware key, use its .pub file and an SSH agent"}
+			Remedy: remedy.Do("set keyPath to a private key in OpenSSH or PEM format").Then("for a hardware key, use its .pub file and an SSH agent")}
 	}
 	if key := find(held, pub); key != nil {
 		return key, nil
@@ -142,7 +142,7 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	if r.o.Passphrase == nil {
 		return nil, &KeyError{Path: path, Err: err,
 			Reason: "the key is encrypted and needs an SSH agent" + because(agentErr),
-			Remedy: remedy.Textf("start ssh-agent and run: ssh-add %s", full)}
+			Remedy: remedy.Do("start ssh-agent and run").Run("ssh-add", full)}
 	}
 	if pub == nil {
 		return r.unlock(full, content)
@@ -199,7 +199,7 @@ func (r *keyring) unlock(full string, content []byte) (ssh.Signer, error) {
 	}
 	key, err := ssh.ParsePrivateKeyWithPassphrase(content, phrase)
 	if err != nil {
-		return nil, &KeyError{Path: full, Reason: "decrypt: " + err.Error(), Err: err, Remedy: "enter the correct passphrase"}
+		return nil, &KeyError{Path: full, Reason: "decrypt: " + err.Error(), Err: err, Remedy: remedy.Do("enter the correct passphrase")}
 	}
 	r.opened[full] = key
 	return key, nil
@@ -242,7 +242,7 @@ func (r *keyring) several(s inventory.SSH, held []ssh.Signer, agentErr error) ([
 	if len(keys) == 0 {
 		return nil, &KeyError{
 			Reason: "no SSH key is available: " + strings.Join(append(notes, "no usable key file was found"), "; "),
-			Remedy: "start ssh-agent and add a key with ssh-add, or set keyPath"}
+			Remedy: remedy.Do("start ssh-agent and add a key with ssh-add, or set keyPath")}
 	}
 	return keys, nil
 }

@@ -13,9 +13,9 @@ func TestTheRemedyOfAFailedPassphrasePromptIsKept(t *testing.T) {
 	inv := sixTries(t, key).Inventory("h1")
 	inv.SSH.KeyPath = writeKey(t, t.TempDir(), "id", key, "secret phrase")
 	h := open(t, inv, sshhost.Options{Passphrase: func(string) ([]byte, error) {
-		return nil, remedy.With(errors.New("no terminal"), "use an agent")
+		return nil, remedy.With(errors.New("no terminal"), remedy.Do("use an agent"))
 	}})
-	if got := wantUnreachable(t, hello(t, h), "id: no terminal").Remedy; got != "use an agent" {
+	if got := wantUnreachable(t, hello(t, h), "id: no terminal").Remedy; got.String() != "use an agent" {
 		t.Errorf("remedy %q", got)
 	}
 }

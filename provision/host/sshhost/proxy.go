@@ -108,7 +108,7 @@ func (c *proxyConn) explain(err error) error {
 
 func (c *proxyConn) result() string {
 	said := strings.Join(strings.Fields(*c.preamble.Load()+" "+string(c.stderr)), " ")
-	return fmt.Sprintf("the proxy command %s: %s", c.outcome, cmp.Or(remedy.Quote(said), "no error output"))
+	return fmt.Sprintf("the proxy command %s: %s", c.outcome, cmp.Or(said, "no error output"))
 }
 
 // drops remembers when a proxy command last ended an open connection.
@@ -180,6 +180,6 @@ type proxyError struct {
 func (e *proxyError) Error() string { return e.text }
 func (e *proxyError) Unwrap() error { return e.err }
 
-func (e *proxyError) remedy() remedy.Text {
-	return "check that the proxy command works on this machine without a prompt, and that the host is up"
+func (e *proxyError) remedy() remedy.Steps {
+	return remedy.Do("check that the proxy command works on this machine without a prompt, and that the host is up")
 }

@@ -135,7 +135,7 @@ type sized struct {
 // changed reports a source that no longer has its recorded size.
 func (s *sized) changed(how string) error {
 	return remedy.With(fmt.Errorf("the local %s is %s than expected", s.name, how),
-		"replace the local file with an intact copy")
+		remedy.Do("replace the local file with an intact copy"))
 }
 
 func (s *sized) Read(p []byte) (int, error) {
@@ -168,10 +168,10 @@ func (h *Host) putError(exit *host.ExitError, files []host.File) error {
 		return &host.NoSpaceError{Host: h.name, Path: f.Path, Free: free, Need: f.Size}
 	}
 	before, _, _ := cutLast(exit.Stderr, putMark+" ")
-	return &host.UploadError{Host: h.name, Path: f.Path, Reason: remedy.Quote(putReason(fields[1], detail, f, strings.TrimSpace(before)))}
+	return &host.UploadError{Host: h.name, Path: f.Path, Reason: putReason(fields[1], detail, f, strings.TrimSpace(before))}
 }
 
-const sendAgain remedy.Text = "run the same command again"
+var sendAgain = remedy.Do("run the same command again")
 
 func putReason(kind, detail string, f host.File, said string) string {
 	if said != "" {
@@ -183,7 +183,7 @@ func putReason(kind, detail string, f host.File, said string) string {
 	case "digest":
 		return fmt.Sprintf("checksum mismatch after the upload (SHA-256 %.12s, expected %.12s); %s", detail, f.SHA256, sendAgain)
 	case "directory":
-		return fmt.Sprintf("a directory exists at that path; %s", remedy.Text("move or delete the directory"))
+		return fmt.Sprintf("a directory exists at that path; %s", remedy.Do("move or delete the directory"))
 	case "mkdir":
 		return "create directory " + detail + said
 	case "owner":

@@ -210,15 +210,15 @@ func (h *Host) notStarted(w *wire, x execution, in *input, how string) error {
 type shellError struct{ user, how, said string }
 
 func (e *shellError) Error() string {
-	return fmt.Sprintf("the login shell of %s did not run the command (%s): %s", e.user, e.how, cmp.Or(remedy.Quote(e.said), "no output"))
+	return fmt.Sprintf("the login shell of %s did not run the command (%s): %s", e.user, e.how, cmp.Or(e.said, "no output"))
 }
 
-func (e *shellError) remedy() remedy.Text {
+func (e *shellError) remedy() remedy.Steps {
 	if strings.Contains(e.said, "This account is currently not available") { // nologin(8)
-		return remedy.Textf("log in as another user, or replace this user's nologin shell on the host: usermod -s /bin/sh %s", remedy.Word(e.user))
+		return remedy.Do("log in as another user, or replace this user's nologin shell on the host").Run("usermod", "-s", "/bin/sh", e.user)
 	}
-	return remedy.Textf("check /etc/ssh/sshrc, %s's ~/.ssh/rc and the shell startup files (~/.bashrc, ~/.zshenv, ~/.cshrc, config.fish); "+
-		"in a non-interactive shell, these files must not read standard input, prompt, exit, exec another shell or redirect output", e.user)
+	return remedy.Do("check /etc/ssh/sshrc, %s's ~/.ssh/rc and the shell startup files (~/.bashrc, ~/.zshenv, ~/.cshrc, config.fish)", e.user).
+		Then("in a non-interactive shell, these files must not read standard input, prompt, exit, exec another shell or redirect output")
 }
 
 // stop ends a cancelled command: politely, then not. It gives up after a few seconds.

@@ -158,8 +158,8 @@ type sessionError struct{ err error }
 
 func (e *sessionError) Error() string { return fmt.Sprintf("cannot open an SSH session: %v", e.err) }
 func (e *sessionError) Unwrap() error { return e.err }
-func (e *sessionError) remedy() remedy.Text {
-	return "check the host's sshd_config for MaxSessions and for restrictions on the login user or key"
+func (e *sessionError) remedy() remedy.Steps {
+	return remedy.Do("check the host's sshd_config for MaxSessions and for restrictions on the login user or key")
 }
 
 func pause(ctx context.Context, d time.Duration) error {

@@ -51,7 +51,7 @@ func (h *Host) password() (secret, error) {
 		h.sudo.err = passwordError(err)
 	case value == "":
 		h.sudo.err = &privilegeError{reason: "sudo needs a password and none was given",
-			next: "set CLUSTERCTL_SUDO_PASSWORD or run in a terminal to enter the password"}
+			next: remedy.Do("set CLUSTERCTL_SUDO_PASSWORD or run in a terminal to enter the password")}
 	default:
 		h.sudo.value = newSecret(value)
 	}
@@ -67,18 +67,18 @@ func passwordError(err error) *privilegeError {
 	if errors.Is(err, io.EOF) {
 		reason = "no sudo password was entered at the prompt"
 	}
-	return &privilegeError{reason: reason, next: "try again and type the password, or set CLUSTERCTL_SUDO_PASSWORD"}
+	return &privilegeError{reason: reason, next: remedy.Do("try again and type the password, or set CLUSTERCTL_SUDO_PASSWORD")}
 }
 
 // privilegeError says why sudo did not make us root.
 type privilegeError struct {
 	reason string
-	next   remedy.Text
+	next   remedy.Steps
 }
 
-func (e *privilegeError) Error() string       { return e.reason }
-func (e *privilegeError) Unwrap() error       { return host.ErrPrivilege }
-func (e *privilegeError) remedy() remedy.Text { return e.next }
+func (e *privilegeError) Error() string        { return e.reason }
+func (e *privilegeError) Unwrap() error        { return host.ErrPrivilege }
+func (e *privilegeError) remedy() remedy.Steps { return e.next }
 
 // sudoRefusal explains why a command under sudo never began. stderr is what sudo said in the
 // C locale.
@@ -87,18 +87,19 @@ func sudoRefusal(user string, askedAgain bool, stderr []byte) error {
 	switch {
 	case askedAgain:
 		return &privilegeError{reason: "sudo does not accept the password of " + user,
-			next: "check CLUSTERCTL_SUDO_PASSWORD"}
+			next: remedy.Do("check CLUSTERCTL_SUDO_PASSWORD")}
 	case bytes.Contains(stderr, []byte("you must have a tty")):
 		return &privilegeError{reason: "sudo requires a terminal (requiretty)",
-			next: remedy.Textf("add to sudoers: Defaults:%s !requiretty", user)}
+			next: remedy.Do("add to sudoers: Defaults:%s !requiretty", user)}
 	case bytes.Contains(stderr, []byte("password is required")),
 		bytes.Contains(stderr, []byte("interactive authentication is required")): // sudo-rs (src/common/error.rs)
 		return &privilegeError{reason: "sudo needs a password",
-			next: remedy.Textf("set the host's sudoPassword to true in the spec and export CLUSTERCTL_SUDO_PASSWORD; or add this line to sudoers: %s ALL=(ALL) NOPASSWD: ALL; "+
-				"for a host that has left the spec, set spec.provider.ssh.sudoPassword", user)}
+			next: remedy.Do("set the host's sudoPassword to true in the spec and export CLUSTERCTL_SUDO_PASSWORD").
+				Then("or add this line to sudoers: %s ALL=(ALL) NOPASSWD: ALL", user).
+				Then("for a host that has left the spec, set spec.provider.ssh.sudoPassword")}
 	case said == "":
 		said = "no reason given"
 	}
-	return &privilegeError{reason: fmt.Sprintf("sudo failed for user %s: %s", user, remedy.Quote(said)),
-		next: "check that sudo is installed and that sudoers lets the user run all commands"}
+	return &privilegeError{reason: fmt.Sprintf("sudo failed for user %s: %s", user, said),
+		next: remedy.Do("check that sudo is installed and that sudoers lets the user run all commands")}
 }

@@ -169,7 +169,7 @@ func TestSudoRefusals(t *testing.T) {
 			"; set CLUSTERCTL_SUDO_PASSWORD or run in a terminal to enter the password"}},
 		"empty one given": {"password", true, give(""), []string{"none was given"}},
 		"cannot ask":      {"password", true, func(string) (string, error) { return "", errors.New("no terminal") }, []string{"no terminal", "; try again and type the password, or set CLUSTERCTL_SUDO_PASSWORD"}},
-		"prompt has a remedy": {"password", true, func(string) (string, error) { return "", remedy.With(errors.New("no terminal"), "use one") },
+		"prompt has a remedy": {"password", true, func(string) (string, error) { return "", remedy.With(errors.New("no terminal"), remedy.Do("use one")) },
 			[]string{"): no terminal; use one"}},
 		"not said in the spec": {"password", false, nil, []string{"sudo needs a password",
 			"; set the host's sudoPassword to true in the spec and export CLUSTERCTL_SUDO_PASSWORD; or add this line to sudoers: ops ALL=(ALL) NOPASSWD: ALL",

@@ -21,7 +21,7 @@ const revokedInfix = ".revoked-"
 // because hosts may accept only that key. If there is no key, the error is fs.ErrNotExist.
 func Replace(path, comment string) (public string, err error) {
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() { // A link can lead to any of the operator's keys.
-		return "", remedy.With(fmt.Errorf("the SSH key %s is not a regular file", path), "put the generated key itself there, or delete the file if the cluster has none")
+		return "", remedy.With(fmt.Errorf("the SSH key %s is not a regular file", path), remedy.Do("put the generated key itself there, or delete the file if the cluster has none"))
 	}
 	old, err := os.ReadFile(path)
 	if err != nil {

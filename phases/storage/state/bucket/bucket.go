@@ -219,13 +219,13 @@ func code(err error) string { return minio.ToErrorResponse(err).Code }
 func (s *Store) explain(verb, name string, err error) error {
 	said := fmt.Errorf("cannot %s %s at %s: %w", verb, s.String()+name, s.place.Endpoint, err)
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		return remedy.With(said, "if the server has a private CA, set the bucket's caPath in the spec to a PEM file with the CA certificate")
+		return remedy.With(said, remedy.Do("if the server has a private CA, set the bucket's caPath in the spec to a PEM file with the CA certificate"))
 	}
 	switch code(err) {
 	case minio.NoSuchBucket:
-		return remedy.With(said, "create the bucket, or correct its name in the spec")
+		return remedy.With(said, remedy.Do("create the bucket, or correct its name in the spec"))
 	case minio.AccessDenied, "InvalidAccessKeyId", "SignatureDoesNotMatch":
-		return remedy.With(said, "check that your AWS credentials (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role) are valid and have read, write, list and delete permissions on the bucket")
+		return remedy.With(said, remedy.Do("check that your AWS credentials (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role) are valid and have read, write, list and delete permissions on the bucket"))
 	}
 	return said
 }

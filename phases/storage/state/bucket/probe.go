@@ -18,7 +18,7 @@ func (s *Store) checkConditions() error {
 		return err
 	}
 	problem := remedy.With(fmt.Errorf("%s ignores the %s header on writes, so concurrent runs can overwrite each other's state in %s", s.place.Endpoint, ignored, s),
-		"keep the state in Git, or on a server that supports conditional writes")
+		remedy.Do("keep the state in Git, or on a server that supports conditional writes"))
 	keys, err := s.List("secrets")
 	if err != nil {
 		return err

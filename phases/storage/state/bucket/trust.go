@@ -24,7 +24,7 @@ func transport(p Place, secure bool) (http.RoundTripper, error) {
 		setting = "AWS_CA_BUNDLE"
 	}
 	refuse := func(err error) error {
-		return remedy.With(err, "set %s to a PEM file with the CA certificate", setting)
+		return remedy.With(err, remedy.Do("set %s to a PEM file with the CA certificate", setting))
 	}
 	if p.ReadFile == nil {
 		p.ReadFile = os.ReadFile
