@@ -105,9 +105,9 @@ func TestEverydayFaults(t *testing.T) {
 			}
 		}})
 	}
-	s.Run(t, append(scenarios,
+	s.Run(t, harness.Sample(t, 6, append(scenarios,
 		harness.Scenario{Name: "RepairAfterAnUnfinishedRollout", Run: func(t *testing.T, _ *harness.Cluster) { repairAfterAnUnfinishedRollout(t, s) }},
-		harness.Scenario{Name: "Clone", Run: func(t *testing.T, _ *harness.Cluster) { cloneAWorker(t, s) }}))
+		harness.Scenario{Name: "Clone", Run: func(t *testing.T, _ *harness.Cluster) { cloneAWorker(t, s) }})))
 }
 
 // repairAfterAnUnfinishedRollout requires that up does not wait for a pod on the node that it has to repair.

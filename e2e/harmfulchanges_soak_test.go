@@ -72,7 +72,7 @@ func harmfulChanges(c trialCluster) []harmfulChange {
 func TestHarmfulChanges(t *testing.T) {
 	c := newTrialCluster(t, "harms", "10.89.11", 1)
 	c.keepPoweredOn(t)
-	for _, change := range harmfulChanges(c) {
+	for _, change := range resume.Cases(t, 8, harmfulChanges(c), func(h harmfulChange) string { return h.name }) {
 		resume.Run(t, change.name, func(t *testing.T) { c.try(t, change) })
 	}
 }
@@ -82,32 +82,38 @@ func TestHarmfulChangesSpareATenant(t *testing.T) {
 	c := newTrialCluster(t, "harms", "10.89.11", 2)
 	c.keepPoweredOn(t)
 	charts, writer := c.startTenant(t)
-	run := func(name string, scenario func(*testing.T)) {
-		resume.Run(t, name, func(t *testing.T) {
+	type scenario struct {
+		name string
+		run  func(*testing.T)
+	}
+	var catalogue []scenario
+	add := func(name string, run func(*testing.T)) { catalogue = append(catalogue, scenario{name, run}) }
+	add("NewNameServer", func(t *testing.T) { newNameServer(t, c) })
+	add("StatusSeesThatPodsCannotStart", func(t *testing.T) { podsCannotStart(t, c) })
+	add("StatusSeesThatTheKubeletCannotStartPods", func(t *testing.T) { kubeletCannotStartPods(t, c) })
+	add("HarmlessChanges", func(t *testing.T) { harmlessChanges(t, c, charts) })
+	add("SysctlWithoutTestPod", func(t *testing.T) {
+		defer c.forbidTestPod(t)()
+		c.try(t, noForwarding, charts)
+	})
+	add("RebootCommand", func(t *testing.T) { harmfulRebootCommand(t, c) })
+	add("RebootCommandWithInvalidFile", func(t *testing.T) { rebootCommandWithInvalidFile(t, c) })
+	add("RerunDuringTrial", func(t *testing.T) { rerunDuringTrial(t, c, charts) })
+	add("KilledAfterLockout", func(t *testing.T) { killedAfterLockout(t, c, charts) })
+	for _, change := range []harmfulChange{firewallRestart, noForwarding} {
+		add(change.name, func(t *testing.T) { c.try(t, change, charts) })
+	}
+	add("DeadServerBehindTheStub", func(t *testing.T) { deadServerBehindTheStub(t, c, charts) })
+	add("RepairUnderDefaultDeny", func(t *testing.T) { repairUnderDefaultDeny(t, c, charts) })
+	add("RebootDuringTrial", func(t *testing.T) { rebootDuringTrial(t, c, charts) })
+	for _, s := range resume.Cases(t, 6, catalogue, func(s scenario) string { return s.name }) {
+		resume.Run(t, s.name, func(t *testing.T) {
 			defer c.Write(t, c.spec(c.Name, "", "", charts))
-			scenario(t)
+			s.run(t)
 			harness.VerifyTenantData(t, writer)
 			t.Log("tenant:", writer.EndPeriod())
 		})
 	}
-	run("NewNameServer", func(t *testing.T) { newNameServer(t, c) })
-	run("StatusSeesThatPodsCannotStart", func(t *testing.T) { podsCannotStart(t, c) })
-	run("StatusSeesThatTheKubeletCannotStartPods", func(t *testing.T) { kubeletCannotStartPods(t, c) })
-	run("HarmlessChanges", func(t *testing.T) { harmlessChanges(t, c, charts) })
-	run("SysctlWithoutTestPod", func(t *testing.T) {
-		defer c.forbidTestPod(t)()
-		c.try(t, noForwarding, charts)
-	})
-	run("RebootCommand", func(t *testing.T) { harmfulRebootCommand(t, c) })
-	run("RebootCommandWithInvalidFile", func(t *testing.T) { rebootCommandWithInvalidFile(t, c) })
-	run("RerunDuringTrial", func(t *testing.T) { rerunDuringTrial(t, c, charts) })
-	run("KilledAfterLockout", func(t *testing.T) { killedAfterLockout(t, c, charts) })
-	for _, change := range []harmfulChange{firewallRestart, noForwarding} {
-		run(change.name, func(t *testing.T) { c.try(t, change, charts) })
-	}
-	run("DeadServerBehindTheStub", func(t *testing.T) { deadServerBehindTheStub(t, c, charts) })
-	run("RepairUnderDefaultDeny", func(t *testing.T) { repairUnderDefaultDeny(t, c, charts) })
-	run("RebootDuringTrial", func(t *testing.T) { rebootDuringTrial(t, c, charts) })
 }
 
 // keepPoweredOn starts a worker's container again after a reboot, which the ssh provider cannot do.

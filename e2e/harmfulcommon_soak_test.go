@@ -4,7 +4,7 @@ package e2e
 
 import "testing"
 
-// commonHarmfulChanges are the part of the catalogue that CI runs.
+// commonHarmfulChanges are the part of the catalogue that runs with every seed.
 func commonHarmfulChanges() []harmfulChange {
 	return []harmfulChange{
 		{name: "MountOverEtcd", refused: 3, says: "would hide the cluster's data",
@@ -16,7 +16,6 @@ func commonHarmfulChanges() []harmfulChange {
 }
 
 func TestHarmfulChangesStopAtOneHost(t *testing.T) {
-	t.Parallel()
 	c := newTrialCluster(t, "harm", "10.89.12", 1)
 	for _, change := range commonHarmfulChanges() {
 		t.Run(change.name, func(t *testing.T) { c.try(t, change) })

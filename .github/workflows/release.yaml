@@ -71,7 +71,7 @@ jobs:
       - run: make outdated
       - run: make test extended
       - run: make real-clouds
-      - run: make soak
+      - run: make soak CLUSTERCTL_EXHAUSTIVE=1
 
   bundles:
     needs: [packages, soak]

@@ -22,6 +22,12 @@ func With[Fixture any](fixture Fixture, run func(*testing.T, Fixture, *Cluster))
 	return func(t *testing.T, c *Cluster) { run(t, fixture, c) }
 }
 
+// Sample returns every nth scenario for each of the pool's seeds; see [resume.Cases]. No scenario may need another.
+func Sample(t *testing.T, n int, scenarios []Scenario) []Scenario {
+	t.Helper()
+	return resume.Cases(t, n, scenarios, func(s Scenario) string { return s.Name })
+}
+
 // Run runs the scenarios in order. If one fails, Run saves the hosts' logs, repairs the cluster and continues.
 // It skips only the scenarios that need the failed one. If none needs another, a soak run can stop and resume between them.
 func (c *Cluster) Run(t *testing.T, scenarios []Scenario) {

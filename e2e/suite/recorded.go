@@ -112,7 +112,8 @@ func (r *recordedRun) command(ctx context.Context, t poolTest, p progress) *exec
 		done = p.with(passed)
 	}
 	cmd.Dir, cmd.Stderr = r.root, os.Stderr
-	cmd.Env = append(cmd.Environ(), resume.SeedsVariable+"="+r.seeds(p), resume.PassedVariable+"="+strings.Join(done, " "))
+	cmd.Env = append(cmd.Environ(), resume.SeedsVariable+"="+r.seeds(p), resume.PassedVariable+"="+strings.Join(done, " "),
+		resume.FailedVariable+"="+strings.Join(p.with(failed), " "))
 	if r.budget > 0 {
 		cmd.Env = append(cmd.Env, resume.DeadlineVariable+"="+r.deadline(p).Format(time.RFC3339))
 	}

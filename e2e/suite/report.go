@@ -24,8 +24,11 @@ func (r *record) report(tests []poolTest, out io.Writer) error {
 	}
 	for _, t := range tests {
 		p, note := r.progress(t.name), ""
+		if p.duration > 0 {
+			note = "; takes " + p.duration.Round(time.Second).String()
+		}
 		if p.flaky {
-			note = "; passed only on a retry"
+			note += "; passed only on a retry"
 		}
 		row(t.name, p.summary(), note)
 		for _, name := range slices.Sorted(maps.Keys(p.cases)) {

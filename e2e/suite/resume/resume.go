@@ -12,6 +12,7 @@ import (
 // Environment variables that the suite sets.
 const (
 	PassedVariable   = "CLUSTERCTL_SUITE_PASSED"   // names of subtests, separated by spaces
+	FailedVariable   = "CLUSTERCTL_SUITE_FAILED"   // names of subtests, separated by spaces
 	DeadlineVariable = "CLUSTERCTL_SUITE_DEADLINE" // in RFC 3339 format
 )
 
