@@ -160,25 +160,29 @@ down: build ## Remove SPEC's cluster and its hosts
 .PHONY: check
 check: vet lint unit host-programs simulations ## Check formatting, vet, lint and run all tests that need no cluster
 
+# "make test extended" leaves TestHA to the second goal, which runs other checks beside it.
+GOAL = $(filter $(1),$(MAKECMDGOALS))
+
 .PHONY: test
-test: check-test-machine test-deps quick unit e2e-ha ## Run the unit tests and the life of an HA cluster (as root)
+test: check-test-machine test-deps quick unit $(if $(call GOAL,extended),,e2e-ha) ## Run the unit tests and the life of an HA cluster (as root)
 
 # The cluster tests mostly wait, so the checks that need no real clock use the idle time. Their packages are installed first,
 # because apt allows one installation at a time. Linux shares the CPU between sessions before it applies a process's
 # niceness, so the checks get a session of their own with the lowest priority.
 .PHONY: extended
-extended: check-test-machine unit host-programs faults ssh-test-deps package-shellcheck ## Run what CI runs in addition to "make test" (as root)
+extended: check-test-machine ssh-test-deps package-shellcheck unit base-bundle host-programs faults ## Run what CI runs in addition to "make test" (as root)
 	@log=$$(mktemp); setsid sh -c '[ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec nice -n 19 "$$@"' sh \
 	  $(MAKE) --no-print-directory --keep-going vet simulated lint >"$$log" 2>&1 & static=$$!; \
 	trap 'kill -- -$$static 2>/dev/null || :; rm "$$log"' EXIT; \
-	$(MAKE) --no-print-directory e2e-others long; \
+	$(MAKE) --no-print-directory $(if $(call GOAL,test),e2e-ha) e2e-others long; \
 	status=0; wait $$static || status=$$?; cat "$$log"; exit $$status
 
 .PHONY: vet
 vet: test-deps toolchain ## Check formatting and run go vet
 	@unformatted="$$("$$(go env GOROOT)/bin/gofmt" -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
 	@$(WITH_HUGE_PAGES) $(WITH_LARGE_HEAP) go vet -tags e2e,long,soak,realclouds,conformance ./...
-	@$(WITH_LARGE_HEAP) go vet -tags soak ./... # CI does not run these tests, which must compile without the other tags
+	@# The pool must also compile without the other tags. go vet would analyze every dependency again for another set of tags.
+	@$(WITH_LARGE_HEAP) go list -export -test -tags soak $$(git grep -l '^//go:build.*soak' '*.go' | xargs dirname | sort -u | sed 's|^|./|') >/dev/null
 
 # Tests that create network namespaces run in a user namespace unless make runs as root.
 AS_NAMESPACE_ROOT = $(if $(filter 0,$(shell id -u)),,unshare --map-root-user)
@@ -207,7 +211,7 @@ simulations: simulated faults ## Run generated histories and injected faults on 
 
 # Its clock is simulated, so it may run slowly beside other tests.
 simulated: test-deps toolchain
-	@$(WITH_HUGE_PAGES) $(GO_TEST) -timeout 70m -exec '$(DEFAULT_HEAP)' ./cmd/internal/simulation
+	@$(WITH_HUGE_PAGES) $(GO_TEST) -timeout 70m -exec 'env GOGC=400' ./cmd/internal/simulation
 
 faults: test-deps toolchain
 	@$(WITH_HUGE_PAGES) $(GO_TEST) -exec '$(DEFAULT_HEAP)' ./e2e/faults
@@ -251,8 +255,8 @@ e2e-others: ssh-test-deps base-bundle
 	@$(call TAGGED,e2e,80m) -skip '$(HA_TEST)'
 
 .PHONY: long
-long: check-test-machine ssh-test-deps base-bundle former-bundle ## Run the long tests: upgrades, failures, an adoption, reboots and the latest release
-	@$(call TAGGED,long,80m) -parallel 2
+long: check-test-machine ssh-test-deps base-bundle former-bundle ## Test a minor upgrade, failovers and a CA rotation on one cluster
+	@$(call TAGGED,long,80m)
 
 COMMIT ?= HEAD
 

@@ -23,16 +23,19 @@ func TestAdoptThreeControlPlanesUnderLoad(t *testing.T) {
 
 //suite:make former-bundle
 func TestAdoptAllEditsAndAddAHost(t *testing.T) {
-	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-all", Workers: 1, Spare: true, Edits: kubeadm.LivedIn(0)})
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-all", Workers: 1, Spare: true, Encrypt: true, Edits: kubeadm.LivedIn(0)})
 	a.VerifyEditsNamed(t, a.Adopt(t))
+	a.VerifyAdopted(t)
 	a.PruneImages(t)
 	a.Adopt(t, "--rollback")
 	a.VerifyRolledBack(t)
 	a.Adopt(t).Says(t, `this will block "adopt --finalize"`)
+	a.VerifyStaticPodsKept(t)
 	a.CLI(t, "adopt", a.Spec, "--finalize", "--yes").Exits(t, 1).Says(t, "/etc/site-admission/hook.conf, uses /etc/kubernetes/ssl/apiserver.crt")
 	a.PrepareFinalizing(t)
 	t.Log(a.Adopt(t, "--finalize").Stdout)
 	a.VerifyPodsKept(t)
+	a.VerifyAdopted(t)
 	a.Reboot(t)
 	a.AddSpareHost(t)
 	a.VerifyAdopted(t)
@@ -93,8 +96,13 @@ func TestAdoptAfterKills(t *testing.T) {
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-kills", Workers: 1})
 	const pause = 300 * time.Millisecond
 	// inEach resumes a run again and again, each time to kill it in a later phase, and then lets it finish.
+	// Each seed selects a sixth of the phases.
 	inEach := func(t *testing.T, runbook []engine.Phase, flags ...string) {
-		for _, phase := range runbook {
+		sampled := resume.Sample(t, 6)
+		for i, phase := range runbook {
+			if !sampled(i) {
+				continue
+			}
 			if !a.KillIn(t, phase.Name, pause, flags...) || !a.State().Exists() { // A rollback deletes the state last.
 				return
 			}
@@ -106,7 +114,7 @@ func TestAdoptAfterKills(t *testing.T) {
 			t.FailNow()
 		}
 	}
-	sampled := resume.Sample(t, 8)
+	sampled := resume.Sample(t, 12)
 	for i, phase := range phases.Adopt() {
 		if !sampled(i) {
 			continue

@@ -29,3 +29,21 @@ func certificatesAreRotated(t *testing.T, c *harness.Cluster) {
 		t.Errorf("%d of %d requests failed", r.Failures, r.Requests)
 	}
 }
+
+// A renewal can wait minutes for a component. Its timer cannot start another run meanwhile.
+func rotationRestartsRenewal(t *testing.T, c *harness.Cluster) {
+	host := harness.HAPlanes[0]
+	// The suspended scheduler delays the renewal's probe, so the renewal can be suspended too.
+	pid := c.Shell(t, host, `set -e
+systemctl start clusterctl-renewal.service
+systemctl kill --signal=STOP kube-scheduler.service
+trap 'systemctl kill --signal=CONT kube-scheduler.service' EXIT
+systemctl start --no-block clusterctl-renewal.service
+timeout 30 sh -c 'until systemctl kill --kill-whom=main --signal=STOP clusterctl-renewal.service 2>/dev/null; do :; done'
+systemctl show --property MainPID --value clusterctl-renewal.service`)
+	c.CLI(t, "certs", "rotate", c.Spec, "--yes").Exits(t, 0)
+	if c.Shell(t, host, "systemctl show --property MainPID --value clusterctl-renewal.service") == pid {
+		t.Fatal("the renewal that started before the rotation is still running")
+	}
+	c.AwaitHealthy(t)
+}

@@ -31,14 +31,18 @@ import (
 	"clusterctl/pki"
 )
 
-// TestDamageOfAGrownCluster has the case that needs a single founder. Generated histories damage grown clusters in other ways.
+// TestDamageOfAGrownCluster has the cases for a cluster that started with one control-plane host. Generated histories damage grown clusters in other ways.
 func TestDamageOfAGrownCluster(t *testing.T) {
 	s := foundSite(t, "e2e-grown", harness.KubernetesVersion, 1, 1)
 	s.grow(t)
-	s.Run(t, []harness.Scenario{s.scenario(secondEtcd, "OnTheFounder", s.planes[0])})
+	s.Run(t, []harness.Scenario{
+		s.scenario(lostDataDisk, "OnTheFounder", s.planes[0]),
+		s.scenario(secondEtcd, "OnTheFounder", s.planes[0]),
+		{Name: "LostMajorityIsRestored", Run: harness.With(s, lostMajorityIsRestored)}, // It removes two hosts, so it must be last.
+	})
 }
 
-// TestDamageOfAClusterWithThreeFounders runs the whole catalogue.
+// TestDamageOfAClusterWithThreeFounders runs an eighth of the catalogue for each seed.
 func TestDamageOfAClusterWithThreeFounders(t *testing.T) {
 	s := foundSite(t, "e2e-damage", harness.KubernetesVersion, 3, 2)
 	s.grow(t)
@@ -49,7 +53,7 @@ func TestDamageOfAClusterWithThreeFounders(t *testing.T) {
 	for _, d := range workerDamage {
 		scenarios = append(scenarios, s.scenario(d, "", s.workers[1]))
 	}
-	s.Run(t, scenarios)
+	s.Run(t, harness.Sample(t, 8, scenarios))
 }
 
 const (

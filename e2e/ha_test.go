@@ -23,6 +23,7 @@ func TestHA(t *testing.T) {
 		{Name: "ArgumentsArriveByteForByte", Run: argumentsArrive},
 		{Name: "KubeletsServeCertificatesOfTheCluster", Run: kubeletCertificates},
 		{Name: "CertificatesAreRotated", Run: certificatesAreRotated},
+		{Name: "RotationRestartsARunningRenewal", Run: rotationRestartsRenewal},
 		{Name: "KeysAreOnlyWhereTheyAreNeeded", Run: keysStayHome},
 		{Name: "NoSecretIsPrintedOrLogged", Run: nothingLeaks},
 		{Name: "ABackupIsRestored", Run: backupIsRestored},

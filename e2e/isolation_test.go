@@ -1,4 +1,4 @@
-//go:build e2e || long || soak
+//go:build e2e || soak
 
 package e2e
 

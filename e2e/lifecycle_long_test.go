@@ -19,7 +19,7 @@ var (
 	lifeHosts   = slices.Concat(lifePlanes, lifeWorkers)
 )
 
-// TestLifecycle founds, grows, upgrades, fails over, rotates, repairs and restores one cluster, while clients write to it.
+// TestLifecycle creates, grows, upgrades and fails over one cluster, and rotates its etcd CA, while clients write to it.
 func TestLifecycle(t *testing.T) {
 	s := foundSite(t, "e2e-life", harness.FormerVersion, 1, len(lifeWorkers))
 	ledger := s.StartLedger(t)
@@ -32,8 +32,6 @@ func TestLifecycle(t *testing.T) {
 		{Name: "EtcdLeaderIsLost", Needs: "KilledUpgradeResumes", Run: harness.With(s, leaderIsLost)},
 		{Name: "EtcdMemberIsIsolated", Run: memberIsIsolated},
 		{Name: "EtcdCAIsRotated", Run: etcdCAIsRotated},
-		s.scenario(lostDataDisk, "OnTheFounder", s.planes[0]),
-		{Name: "LostMajorityIsRestored", Run: harness.With(s, lostMajorityIsRestored)},
 	})
 }
 

@@ -41,4 +41,5 @@ func everyKeyIsReplaced(t *testing.T, c *harness.Cluster) {
 	}
 	holdsNewKeys(t, c, former)
 	servesNewCertificates(t, c, before)
+	c.AwaitHealthy(t)
 }

@@ -23,7 +23,6 @@ import (
 
 // TestSSH takes a cluster on machines that exist already through its life.
 func TestSSH(t *testing.T) {
-	t.Parallel()
 	m := harness.NewSite(t)
 	before := m.Content(t)
 	// The machines are new: what an earlier run knew of a cluster on others is worth nothing.

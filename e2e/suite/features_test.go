@@ -17,7 +17,7 @@ var featureTests = map[string][]string{
 	"Highly available control planes": {"TestHA/InterruptedRolloutIsResumed", "TestEtcdHosts", "TestExternalEtcd", "TestVirtualIPAndReboot/HolderIsPoweredOff"},
 	"Scaling":                         {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted"},
 	"Autoscaling with Karpenter":      {"TestAutoscaling/PoolGrowsAndShrinks"},
-	"Adoption of kubeadm clusters":    {"TestAdoptionOfALivedInClusterRollsBackAndIsFinalized"},
+	"Adoption of kubeadm clusters":    {"TestAdoptAllEditsAndAddAHost"},
 	"dual stack":                      {"TestWhatIsSaidIsTrue/DualStackCarriesTraffic"},
 	"Files, packages, sysctls":        {"TestWhatIsSaidIsTrue/HostSettingsApplyAndRevert"},
 	"Each changed host is tested":     {"TestHarmfulChangesStopAtOneHost"},
@@ -26,7 +26,7 @@ var featureTests = map[string][]string{
 	"Rolling OS patching":             {"TestVirtualIPAndReboot/RebootRunsACommandThatReexecutesSystemd"},
 	"Drains that wait":                {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestRolloutsProtectWorkloads/RebootKeepsAReplicaReady", "TestSurge/RebootFailsNoRequest"},
 	"database operators":              {"TestDrains/WorkloadWaitFollowsAScaleDown"},
-	"Automatic certificate renewal":   {"TestCertificateLifecycle/ExpiredCertificatesAreRenewedAtStartup", "TestCertificateLifecycle/KilledRotationOfAllKeysResumes", "TestLifecycle/EtcdCAIsRotated"},
+	"Automatic certificate renewal":   {"TestHASoak/AfterAYearOffEverythingComesBackByItself", "TestHASoak/KilledRotationOfAllKeysResumes", "TestLifecycle/EtcdCAIsRotated"},
 	"Hourly etcd backups":             {"TestHA/ABackupIsRestored", "TestWhatIsSaidIsTrue/OffSiteBackupRestoresALostControlPlane"},
 	"Backups that open with kubectl":  {"TestBackupCopy/KubectlOnlyReads", "TestBackupCopy/ExtractRecoversANamespace", "TestBackupCopy/RehearsalNamesARemovedAPI"},
 	"Hardened defaults":               {"TestAddons/AnAuditorFindsNothing", "TestAddons/ACompanysLoginAndRegistry", "TestAddons/PoliciesBlockAndOpen"},
@@ -36,12 +36,13 @@ var featureTests = map[string][]string{
 	"Signed bundles":                  {"TestWhatIsSaidIsTrue/SignedBundleServesTheCluster", "TestHA/NobodyOutsideWasAsked"},
 }
 
-// missionTests must run in CI. Only the tests of optional features may move to the pool.
+// missionTests must run in CI. Their variants and the tests of optional features belong in the pool.
 var missionTests = []string{
-	"TestLifecycle/KilledUpgradeResumes", "TestLifecycle/EtcdLeaderIsLost", "TestLifecycle/EtcdMemberIsIsolated", "TestLifecycle/EtcdCAIsRotated", "TestLifecycle/LostMajorityIsRestored",
-	"TestHA/InterruptedRolloutIsResumed", "TestHA/ABackupIsRestored", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted", "TestSSH",
-	"TestAdoptionOfALivedInClusterRollsBackAndIsFinalized", "TestCertificateLifecycle/ExpiredCertificatesAreRenewedAtStartup", "TestCertificateLifecycle/KilledRotationOfAllKeysResumes", "TestMinorRollbackKeepsTheData",
-	"TestRolloutsProtectWorkloads", "TestVirtualIPAndReboot", "TestUpdatingTheCLIRestartsNothing",
+	"TestQuickStart", "TestSSH",
+	"TestHA/InterruptedRolloutIsResumed", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted", "TestLifecycle/EtcdLeaderIsLost", "TestLifecycle/EtcdMemberIsIsolated",
+	"TestLifecycle/KilledUpgradeResumes",
+	"TestHA/CertificatesAreRotated", "TestLifecycle/EtcdCAIsRotated",
+	"TestHA/ABackupIsRestored",
 }
 
 func TestMissionIsTestedInCI(t *testing.T) {

@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -23,7 +23,7 @@ func lostMajorityIsRestored(t *testing.T, s *damageSite, c *harness.Cluster) {
 	lost, survivor := s.planes[:2], s.planes[2]
 	c.Shell(t, survivor, "systemctl start etcd-backup.service")
 	c.Kubectl(t, "create", "configmap", "after-the-backup")
-	client := harness.StartClient(t, c.BalancedClient(t, s.workers[1]), 200*time.Millisecond, 0)
+	client := harness.StartClient(t, c.BalancedClient(t, s.workers[0]), 200*time.Millisecond, 0)
 	for _, name := range lost {
 		s.rack.PowerOff(t, name)
 	}

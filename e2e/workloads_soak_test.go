@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -51,7 +51,6 @@ var tenantWorkers = []string{"e2e-tenant-a-1", "e2e-tenant-b-1"}
 
 // TestRolloutsProtectWorkloads reboots two workers that may be down at the same time, but share a slow StatefulSet.
 func TestRolloutsProtectWorkloads(t *testing.T) {
-	t.Parallel()
 	c := harness.NewCluster(t, "e2e-tenant", tenantSpec)
 	dir := filepath.Dir(c.Spec)
 	if err := os.WriteFile(filepath.Join(dir, "hook.sh"), []byte(tenantHook), 0o755); err != nil {

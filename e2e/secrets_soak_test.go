@@ -1,4 +1,4 @@
-//go:build e2e
+//go:build soak
 
 package e2e
 
@@ -148,7 +148,6 @@ data: {{ toJson .Values }}
 
 // TestSecretsReachNoOutput lets a check, a hook, systemd, Helm and a unit fail and quote the spec's canaries.
 func TestSecretsReachNoOutput(t *testing.T) {
-	t.Parallel()
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

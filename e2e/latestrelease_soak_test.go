@@ -1,4 +1,4 @@
-//go:build long || soak
+//go:build soak
 
 package e2e
 
@@ -13,6 +13,16 @@ import (
 )
 
 const latestRelease = "eefd8f80"
+
+// TestUpdatingTheCLIRestartsNothing applies the spec of a cluster that the latest release created from today's bundle.
+// That release is compiled with today's libraries, which are in Go's cache.
+//
+//suite:make former-bundle
+func TestUpdatingTheCLIRestartsNothing(t *testing.T) {
+	dir := previousSource(t, latestRelease)
+	runIn(t, "..", "cp", "go.mod", "go.sum", dir)
+	updateKeepsRunning(t, buildCLI(t, dir, "-mod=mod"), harness.FormerVersion, "etcd containerd kubelet 'kube-*.service'")
+}
 
 // previousSource returns a directory with the source of a release from the Git history.
 func previousSource(t *testing.T, commit string) string {

@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -10,8 +10,9 @@ import (
 )
 
 // TestMinorRollbackKeepsTheData upgrades the control plane with emulation, and returns to the previous minor version.
+//
+//suite:make former-bundle
 func TestMinorRollbackKeepsTheData(t *testing.T) {
-	t.Parallel()
 	c := newLocalCluster(t, "e2e-minor", harness.FormerVersion, 1, 0)
 	const former, newer, emulate = "version: " + harness.FormerVersion, "version: " + harness.KubernetesVersion, "\n  upgradePolicy: {emulate: true}"
 	before := versions(t, c)
