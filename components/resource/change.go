@@ -14,9 +14,10 @@ const (
 
 // Change is one difference between a live resource and the desired one. It contains no secret.
 type Change struct {
-	Op       Op
-	Field    string // a flag, a field path or an attribute; empty for a line of a text file
-	Old, New string
+	Op    Op     `json:"op"`
+	Field string `json:"field,omitempty"` // a flag, a field path or an attribute; empty for a line of a text file
+	Old   string `json:"old,omitempty"`
+	New   string `json:"new,omitempty"`
 }
 
 // SplitDigest reverses FileDigest and ModeDigest. It returns false for any other digest.

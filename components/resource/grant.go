@@ -10,9 +10,9 @@ import (
 
 // Grant gives a role to users, groups and service accounts.
 type Grant struct {
-	Role      string   // such as "ClusterRole view"
-	Namespace string   // empty for the whole cluster
-	Subjects  []string // such as "Group shop" or "ServiceAccount shop/deployer"
+	Role      string   `json:"role"`                // such as "ClusterRole view"
+	Namespace string   `json:"namespace,omitempty"` // empty for the whole cluster
+	Subjects  []string `json:"subjects"`            // such as "Group shop" or "ServiceAccount shop/deployer"
 }
 
 // GrantOf returns what a RoleBinding or ClusterRoleBinding grants, and nil for any other object.

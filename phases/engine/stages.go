@@ -11,10 +11,10 @@ import (
 
 // Stage is the restarts of one phase: which units, and which hosts together.
 type Stage struct {
-	Phase   string
-	Units   []string
-	Batches [][]string // hosts, one batch after the other
-	Drains  bool       // pods leave the hosts of a batch before
+	Phase   string     `json:"phase"`
+	Units   []string   `json:"units"`
+	Batches [][]string `json:"batches"` // hosts, one batch after the other
+	Drains  bool       `json:"drained"` // the nodes of a batch are drained first
 }
 
 // Stages is what a plan interrupts, in order.

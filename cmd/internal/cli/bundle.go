@@ -205,7 +205,7 @@ func (o *bundleOptions) writeFindings(b *bundle.Bundle, findings []bundle.Findin
 			Digest    string           `json:"digest"`
 			Findings  []bundle.Finding `json:"findings"`
 			Unchecked []bundle.Finding `json:"unchecked,omitempty"`
-		}{b.Digest(), append([]bundle.Finding{}, findings...), unchecked})
+		}{b.Digest(), findings, unchecked})
 	}
 	for _, f := range unchecked {
 		fmt.Fprintf(o.streams.Err, "%s: version not checked: %s\n", f.Artifact, f.Problem)

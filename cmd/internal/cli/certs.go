@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/diagnostics/certs"
 	"clusterctl/phases/engine/rekey"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/workflows/rotate"
@@ -203,7 +202,7 @@ func newCertsCheckCommand(o *clusterOptions) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				shown := shownCertificates(report)
+				shown := view.Certificates{At: report.At, Cluster: report.Cluster, Certificates: report.Certificates, Common: report.Common, Findings: shownFindings(report.Findings)}
 				shown.Unfinished, _ = s.Unfinished() // status reports an unreadable journal.
 				if err := view.NewOutput(s.streams.Out, s.format).Certificates(shown); err != nil {
 					return err
@@ -216,18 +215,4 @@ func newCertsCheckCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd, view.Prometheus)
 	o.addClustersFlag(cmd)
 	return cmd
-}
-
-func shownCertificates(r certs.Report) view.Certificates {
-	out := view.Certificates{At: r.At, Cluster: r.Cluster, Findings: shownFindings(r.Findings)}
-	for _, c := range r.Certificates {
-		out.Certificates = append(out.Certificates, view.Certificate{
-			Host: c.Host, Name: c.Name, Path: c.Path, UsedAt: c.UsedAt,
-			File: (*view.SeenCertificate)(c.File), Used: (*view.SeenCertificate)(c.Used),
-		})
-	}
-	for _, c := range r.Common {
-		out.Common = append(out.Common, view.CommonFile(c))
-	}
-	return out
 }

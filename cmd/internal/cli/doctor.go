@@ -60,10 +60,7 @@ func (s *session) benchmark(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	out := view.Benchmark{At: time.Now(), Cluster: s.Spec.Metadata.Name, Name: cis.Benchmark}
-	for _, i := range items {
-		out.Items = append(out.Items, view.BenchmarkItem{Number: i.Number, Text: i.Text, Result: string(i.Result), Evidence: i.Evidence, Remedy: i.Remedy.String()})
-	}
+	out := view.Benchmark{At: time.Now(), Cluster: s.Spec.Metadata.Name, Name: cis.Benchmark, Items: items}
 	if err := s.results().Benchmark(out); err != nil {
 		return err
 	}
@@ -93,10 +90,7 @@ func (s *session) triage(ctx context.Context, target triage.Target) error {
 	if err != nil {
 		return err
 	}
-	out := view.Triage{At: time.Now(), Cluster: s.Spec.Metadata.Name, Target: target.String()}
-	for _, step := range found.Steps {
-		out.Steps = append(out.Steps, view.TriageStep{Name: step.Name, Result: string(step.Result), Seen: step.Seen})
-	}
+	out := view.Triage{At: time.Now(), Cluster: s.Spec.Metadata.Name, Target: target.String(), Steps: found.Steps}
 	if found.Fault != nil {
 		out.Component, out.Remedy = found.Fault.Component, found.Fault.Remedy
 	}

@@ -38,10 +38,7 @@ func newEtcdStatusCommand(o *clusterOptions) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				out := view.EtcdStatus{Cluster: s.Spec.Metadata.Name, Quorum: seen.Quorum, Findings: shownFindings(seen.Findings)}
-				for _, m := range seen.Members {
-					out.Members = append(out.Members, view.EtcdHealth(m))
-				}
+				out := view.EtcdStatus{Cluster: s.Spec.Metadata.Name, Quorum: seen.Quorum, Members: seen.Members, Findings: shownFindings(seen.Findings)}
 				if err := view.NewOutput(s.streams.Out, s.format).EtcdStatus(out); err != nil {
 					return err
 				}
@@ -108,11 +105,7 @@ func newEtcdDefragCommand(o *clusterOptions) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				out := view.Defragmented{Cluster: s.Spec.Metadata.Name}
-				for _, m := range saved {
-					out.Members = append(out.Members, view.Saved(m))
-				}
-				return view.NewOutput(s.streams.Out, s.format).Defragmented(out)
+				return s.results().Defragmented(view.Defragmented{Cluster: s.Spec.Metadata.Name, Members: saved})
 			})
 		},
 	}

@@ -84,8 +84,9 @@ func (s *session) showRun(id string) error {
 func (s *session) shownRun(r state.Record) view.Run {
 	out := view.Run{
 		ID: r.ID, Command: r.Command, Started: r.Started.UTC(), Ended: r.Ended.UTC(), Result: r.Result, Error: s.filter.Text(r.Error),
-		RunOrigin: view.RunOrigin(r.Origin), Credential: (*view.Credential)(r.Credential), Purpose: r.Purpose,
+		Origin: r.Origin, Credential: r.Credential, Purpose: r.Purpose,
 	}
+	out.CommitTime = 0 // It is not part of the result.
 	if r.Ended.IsZero() {
 		out.Result = "unfinished"
 	}

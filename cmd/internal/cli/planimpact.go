@@ -4,9 +4,6 @@ import (
 	"slices"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/components/resource"
-	"clusterctl/phases/checks/check"
-	"clusterctl/phases/checks/withdrawal"
 	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/inventory"
@@ -19,13 +16,9 @@ func shownImpact(i *workflow.Impact) *view.Impact {
 	return &view.Impact{
 		NewCluster: i.NewCluster, Version: i.Version, PreviousVersions: i.PreviousVersions,
 		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
-		Drains: i.Drains, Evictions: converted(i.Evictions, shownEviction), Restarts: converted(i.Restarts, shownInterruption), Stops: converted(i.Stops, shownInterruption),
-		APIDowntime: i.APIDowntime, Grants: converted(i.Grants, shownGrant), DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
-		Withdrawals:     shownWithdrawals(i.Withdrawals),
-		Outages:         converted(i.Outages, func(o check.Outage) view.Outage { return view.Outage(o) }),
-		Budgets:         converted(i.Budgets, func(b check.SatisfiedBudget) view.SatisfiedBudget { return view.SatisfiedBudget(b) }),
-		OtherEffects:    otherEffects(i.OfContent),
-		Kinds:           kindNames(i.Kinds()),
+		Drains: i.Drains, Evictions: i.Evictions, Restarts: i.Restarts, Stops: i.Stops, Outages: i.Outages, Budgets: i.Budgets,
+		APIDowntime: i.APIDowntime, Grants: i.Grants, DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
+		Withdrawals: slices.Clone(i.Withdrawals), OtherEffects: otherEffects(i.OfContent), Kinds: i.Kinds(),
 		AddedRecipients: i.Recipients.Added, RemovedRecipients: i.Recipients.Removed, DecryptsState: i.Recipients.Decrypts,
 	}
 }
@@ -43,10 +36,6 @@ func otherEffects(effects []workflow.Effect) (out []view.OtherEffect) {
 		}
 	}
 	return out
-}
-
-func kindNames(kinds []workflow.ImpactKind) []string {
-	return converted(kinds, func(k workflow.ImpactKind) string { return string(k) })
 }
 
 // recipientsPhase shows the change of the state that precedes all phases.
@@ -72,24 +61,4 @@ func plannedHosts(hosts []inventory.Host) []view.PlannedHost {
 		}
 	}
 	return out
-}
-
-// converted returns a slice that is never nil, so that JSON shows an empty list.
-func converted[From, To any](all []From, convert func(From) To) []To {
-	out := make([]To, len(all))
-	for i, item := range all {
-		out[i] = convert(item)
-	}
-	return out
-}
-
-func shownEviction(e workflow.Eviction) view.Eviction             { return view.Eviction(e) }
-func shownDifference(c resource.Change) view.Difference           { return view.Difference(c) }
-func shownGrant(g resource.Grant) view.Grant                      { return view.Grant(g) }
-func shownInterruption(i workflow.Interruption) view.Interruption { return view.Interruption(i) }
-
-func shownWithdrawals(all []withdrawal.Withdrawal) []view.Withdrawal {
-	return converted(all, func(w withdrawal.Withdrawal) view.Withdrawal {
-		return view.Withdrawal{What: w.What, Users: append([]string{}, w.Users...), Unseen: w.Unseen, Remedy: w.Remedy.String()}
-	})
 }

@@ -43,6 +43,14 @@ const noImpact = "none"
 
 func allowValues() []string { return append([]string{noImpact}, kindNames(workflow.ImpactKinds())...) }
 
+func kindNames(kinds []workflow.ImpactKind) []string {
+	out := make([]string, len(kinds))
+	for i, kind := range kinds {
+		out[i] = string(kind)
+	}
+	return out
+}
+
 func (f *allowFlag) Type() string { return "kinds" }
 
 func (f *allowFlag) String() string {

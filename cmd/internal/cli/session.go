@@ -301,10 +301,7 @@ func shownFindings(findings []finding.Finding) []view.Finding {
 
 // shownPlan is a plan as it is printed.
 func shownPlan(p workflow.Plan) view.Plan {
-	out := view.Plan{Cluster: p.Cluster, Impact: shownImpact(p.Impact), Notes: p.Notes, Unfinished: p.Unfinished, Errors: p.Errors, FullCommand: p.FullCommand}
-	for _, c := range p.Provider {
-		out.Provider = append(out.Provider, view.Change{Verb: view.Verb(c.Verb), Kind: c.Kind, Name: c.Name, Detail: c.Detail})
-	}
+	out := view.Plan{Cluster: p.Cluster, Impact: shownImpact(p.Impact), Notes: p.Notes, Unfinished: p.Unfinished, Errors: p.Errors, FullCommand: p.FullCommand, Provider: p.Provider}
 	if p.Impact != nil && p.Impact.Recipients.Changes() && !p.Impact.NewCluster {
 		out.Phases = append(out.Phases, recipientsPhase(p.Impact.Recipients))
 	}
@@ -329,7 +326,7 @@ func actionsPhase(actions []workflow.Action) view.PhasePlan {
 			out.Hosts = append(out.Hosts, view.HostPlan{Host: a.Host})
 		}
 		last := &out.Hosts[len(out.Hosts)-1]
-		last.Steps = append(last.Steps, view.Step{Verb: view.Verb(a.Verb), Kind: a.Kind, Title: a.Title, Why: a.Why})
+		last.Steps = append(last.Steps, view.Step{Verb: a.Verb, Kind: a.Kind, Title: a.Title, Why: a.Why})
 	}
 	return out
 }
@@ -337,7 +334,7 @@ func actionsPhase(actions []workflow.Action) view.PhasePlan {
 func shownSteps(h workflow.HostSteps, changes map[resource.Key][]resource.Change) []view.Step {
 	out := make([]view.Step, len(h.Steps))
 	for i, s := range h.Steps {
-		out[i] = view.Step{Verb: view.Verb(s.Verb), Kind: string(s.Key.Kind), Title: s.Want.Title(), Why: s.Why, Changes: converted(changes[s.Key], shownDifference),
+		out[i] = view.Step{Verb: view.Verb(s.Verb), Kind: string(s.Key.Kind), Title: s.Want.Title(), Why: s.Why, Changes: slices.Clone(changes[s.Key]),
 			FirstStart: s.FirstStart(), OnlyRereads: s.OnlyRereads()}
 		if s.Key.Kind == resource.KindSchedule {
 			out[i].Kind, out[i].Title = string(resource.KindNode), s.Key.Host // drain node worker-1

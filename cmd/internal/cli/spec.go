@@ -154,7 +154,7 @@ func validateSpecs(streams Streams, format view.Format, args []string) error {
 	if err != nil {
 		return err
 	}
-	answer := SpecCheck{Schema: "v1", Valid: true, Files: []SpecFileCheck{}}
+	answer := SpecCheck{Schema: "v1", Valid: true}
 	var errs []error
 	for _, loaded := range spec.LoadAll(paths) {
 		if c := cmp.Or(loaded.Cluster, spec.Inspectable(loaded.Err)); c != nil {
@@ -191,7 +191,7 @@ func validateSpecs(streams Streams, format view.Format, args []string) error {
 // checkSpec is the answer for one file. One that cannot be read is a problem of the command line's
 // like one that is wrong.
 func checkSpec(l spec.Loaded) (SpecFileCheck, error) {
-	check := SpecFileCheck{Path: l.Path, Problems: []spec.Problem{}}
+	check := SpecFileCheck{Path: l.Path}
 	if wrong, ok := errors.AsType[*spec.Error](l.Err); ok {
 		check.Problems = wrong.Problems
 		return check, l.Err

@@ -86,6 +86,7 @@ func shownStatus(s status.Status) view.Status {
 	out := view.Status{
 		At: s.At, Cluster: s.Cluster, KubernetesVersion: s.Kubernetes, UnfinishedRun: s.UnfinishedRun.Problem(), Former: s.Former, Rollout: s.Rollout,
 		Verified: s.Verified, UnattendedUntil: s.Unattended, Rotations: s.Rotations, Leaked: s.Leaked, Adoption: s.Adoption, Unfinished: s.Unfinished,
+		Standby: s.Standby, Etcd: s.Etcd, API: s.API, VirtualIP: s.VirtualIP,
 	}
 	if !s.Proven.At.IsZero() {
 		out.ProvenRestore = &view.ProvenRestore{Host: s.Proven.Host, At: s.Proven.At.UTC(), Seconds: int(s.Proven.Took.Seconds()), Keys: s.Proven.Keys}
@@ -107,17 +108,6 @@ func shownStatus(s status.Status) view.Status {
 	for _, h := range s.Hosts {
 		out.Hosts = append(out.Hosts, shownHost(h))
 	}
-	out.Standby = s.Standby
-	for _, m := range s.Etcd {
-		out.Etcd = append(out.Etcd, view.EtcdMember{Name: m.Name, Leader: m.Leader, RaftIndex: m.RaftIndex, DBSize: m.DBSize, Quota: m.Quota,
-			Healthy: m.Healthy, Version: m.Version, Alarms: m.Alarms, Health: string(m.Health)})
-	}
-	for _, a := range s.API {
-		out.API = append(out.API, view.APIServer{Host: a.Host, Readyz: a.Readyz, Health: string(a.Health)})
-	}
-	if v := s.VirtualIP; v != nil {
-		out.VirtualIP = &view.VirtualIP{Address: v.Address, Holders: append([]string{}, v.Holders...), Readyz: v.Readyz, Health: string(v.Health)}
-	}
 	return out
 }
 
@@ -126,12 +116,8 @@ func shownHost(h status.Host) view.HostStatus {
 	if h.Reachable {
 		reachable = "yes"
 	}
-	out := view.HostStatus{
+	return view.HostStatus{
 		Name: h.Name, Role: h.Role, Address: h.Address, Reachable: reachable, Node: h.NodeText(), Network: h.Network, OnDisk: h.OnDisk, Running: h.Running,
-		CertName: h.CertName, CertEnd: h.CertEnd, Ready: h.Node == status.NodeReady, Cordoned: h.Cordoned,
+		CertName: h.CertName, CertEnd: h.CertEnd, Ready: h.Node == status.NodeReady, Cordoned: h.Cordoned, Components: h.Components,
 	}
-	for _, c := range h.Components {
-		out.Components = append(out.Components, view.ComponentVersion(c))
-	}
-	return out
 }

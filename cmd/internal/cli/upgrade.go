@@ -259,13 +259,7 @@ func (f *upgradeFlags) untouched(h inventory.Host) bool {
 // shownUpgrade is the way as it is printed.
 func shownUpgrade(v *run.Run) view.Upgrade {
 	c := v.Prepared.Cluster
-	out := view.Upgrade{Cluster: c.Spec.Metadata.Name, Versions: v.Path.Stops, Former: c.Release.FormerVersion()}
-	for _, change := range v.Path.Changes {
-		out.Components = append(out.Components, view.ComponentChange{Component: change.Component, Running: change.From, Wanted: change.To})
-	}
-	for _, s := range engine.Stages(v.Planned) {
-		out.Stages = append(out.Stages, view.Stage{Phase: s.Phase, Units: s.Units, Batches: s.Batches, Drained: s.Drains})
-	}
+	out := view.Upgrade{Cluster: c.Spec.Metadata.Name, Versions: v.Path.Stops, Former: c.Release.FormerVersion(), Components: v.Path.Changes, Stages: engine.Stages(v.Planned)}
 	out.Disruption = disruption(c, out.Stages)
 	return out
 }
@@ -280,7 +274,7 @@ func parallelism(batches [][]string) string {
 }
 
 // disruption says what users of the cluster may notice.
-func disruption(c *cluster.Model, stages []view.Stage) []string {
+func disruption(c *cluster.Model, stages []engine.Stage) []string {
 	var out []string
 	one, alone := len(c.Inventory.ControlPlanes()) == 1, len(c.Inventory.Members()) == 1
 	for _, s := range stages {
@@ -293,7 +287,7 @@ func disruption(c *cluster.Model, stages []view.Stage) []string {
 			out = append(out, "etcd: at most one member is unavailable; leadership is transferred before the leader restarts")
 		case s.Phase == "apiserver":
 			out = append(out, "API servers restart one at a time; clients must reconnect watches and other long-running requests")
-		case s.Drained:
+		case s.Drains:
 			out = append(out, fmt.Sprintf("%s will be drained, %s; evictions respect PodDisruptionBudgets", strings.Join(hosts, ", "), parallelism(s.Batches)))
 		case slices.Contains(s.Units, "kubelet"):
 			out = append(out, fmt.Sprintf("pods on %s keep running", strings.Join(hosts, ", ")))

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/inventory"
 )
@@ -61,7 +61,7 @@ func TestUpgradeFlagsTakeTheSpecsPlace(t *testing.T) {
 
 // TestDisruptionOfASingleControlPlaneIsSaid: nothing stands in for it.
 func TestDisruptionOfASingleControlPlaneIsSaid(t *testing.T) {
-	stages := []view.Stage{{Phase: "apiserver", Units: []string{"kube-apiserver"}, Batches: [][]string{{"cp-1"}}}}
+	stages := []engine.Stage{{Phase: "apiserver", Units: []string{"kube-apiserver"}, Batches: [][]string{{"cp-1"}}}}
 	c := &cluster.Model{Desired: cluster.Desired{Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-1", Role: inventory.ControlPlane}}}}}
 	if got := disruption(c, stages); len(got) != 1 || !strings.Contains(got[0], "is unavailable while the only kube-apiserver instance restarts") {
 		t.Errorf("disruption %q", got)

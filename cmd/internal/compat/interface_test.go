@@ -175,6 +175,9 @@ var (
 	exportedExitCode = regexp.MustCompile(`(?m)^const Exit(\w+) = (\d+)$`)
 	// printed matches the files whose types commands print as JSON.
 	printed = regexp.MustCompile(`^(cmd/internal/(cli|view)/\w+|components/bundle/(manifest|verify|notices/notices)|provision/spec/problem|phases/(diagnostics/)?conformance/results)\.go$`)
+	// embedded matches the files whose types are part of the results in package view.
+	embedded = regexp.MustCompile(`(status/(components|status|virtualip)|certs/certs|cis/cis|triage/triage|etcdapi/health|defrag/defrag|upgrade/path|` +
+		`engine/stages|session/plan|check/downtime|withdrawal/withdrawal|resource/(grant|change)|provision/provision|state/history)\.go$`)
 )
 
 // sourceEntries reads metric names, exit codes and JSON fields from the source, because scripts and other modules
@@ -191,7 +194,7 @@ func sourceEntries(t *testing.T, source fs.FS) (out []string) {
 		if m := exportedExitCode.FindSubmatch(text); m != nil && strings.HasPrefix(name, "phases/") {
 			out = append(out, "exit "+string(m[2])+" "+path.Base(path.Dir(name))+"."+string(m[1]))
 		}
-		if printed.MatchString(name) {
+		if printed.MatchString(name) || embedded.MatchString(name) {
 			out = append(out, jsonFields(t, name, text)...)
 			for _, m := range exitCode.FindAllSubmatch(text, -1) {
 				out = append(out, "exit "+string(m[2])+" "+string(m[1]))

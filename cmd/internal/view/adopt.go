@@ -18,10 +18,7 @@ type Imported struct {
 
 // Imported writes which files were created, and what to do next.
 func (o Output) Imported(i Imported) error {
-	return o.write(struct {
-		Schema string `json:"schema"`
-		Imported
-	}{schema, i}, func() string {
+	return o.write(i, func() string {
 		text := fmt.Sprintf("Wrote %s for %s. The cluster was not changed.\n", oneLine(i.Spec), plural(i.Hosts, "host"))
 		if len(i.Files) > 0 {
 			text += o.paragraph("", "The spec references these files, which may contain credentials: "+oneLine(strings.Join(i.Files, ", ")))
@@ -41,10 +38,7 @@ type RolledBack struct {
 
 // RolledBack writes that kubeadm manages a cluster again.
 func (o Output) RolledBack(r RolledBack) error {
-	return o.write(struct {
-		Schema string `json:"schema"`
-		RolledBack
-	}{schema, r}, func() string {
+	return o.write(r, func() string {
 		text := fmt.Sprintf("Cluster %s is a kubeadm cluster again. clusterctl has deleted its state.\n", r.Cluster)
 		if r.Backups != "" {
 			text += fmt.Sprintf("Its etcd backups are in %s.\n", oneLine(r.Backups))

@@ -23,10 +23,7 @@ type Audit struct {
 
 // Audit writes the advisories and the commands that fix them.
 func (o Output) Audit(a Audit) error {
-	return o.write(struct {
-		Schema string `json:"schema"`
-		Audit
-	}{schema, a}, func() string { return o.auditText(a) })
+	return o.write(a, func() string { return o.auditText(a) })
 }
 
 func auditStatus(f audit.Finding) string {

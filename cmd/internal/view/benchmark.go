@@ -4,33 +4,21 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"clusterctl/phases/diagnostics/cis"
 )
 
 // Benchmark is how a cluster stands to a list of recommendations.
 type Benchmark struct {
-	At      time.Time       `json:"time"` // when it was looked at
-	Cluster string          `json:"cluster"`
-	Name    string          `json:"benchmark"`
-	Items   []BenchmarkItem `json:"items"`
-}
-
-// BenchmarkItem is one recommendation.
-type BenchmarkItem struct {
-	Number   string `json:"number"`
-	Text     string `json:"text"`
-	Result   string `json:"result"`             // pass, fail, review: a person must judge; none: it does not apply
-	Evidence string `json:"evidence,omitempty"` // what was found, or why it does not apply
-	Remedy   string `json:"remedy,omitempty"`   // what to do about it
+	At      time.Time  `json:"time"` // when it was looked at
+	Cluster string     `json:"cluster"`
+	Name    string     `json:"benchmark"`
+	Items   []cis.Item `json:"items"`
 }
 
 // Benchmark writes b: a line for each item and a count, or the fields of [Benchmark].
 func (o Output) Benchmark(b Benchmark) error {
-	b.At, b.Items = b.At.UTC(), orEmpty(b.Items)
-	answer := struct {
-		Schema string `json:"schema"`
-		Benchmark
-	}{schema, b}
-	return o.write(answer, func() string { return o.benchmarkText(b) })
+	return o.write(b, func() string { return o.benchmarkText(b) })
 }
 
 func (o Output) benchmarkText(b Benchmark) string {
@@ -40,21 +28,21 @@ func (o Output) benchmarkText(b Benchmark) string {
 	text.WriteString(paint.bold("Cluster "+oneLine(b.Cluster)+": "+b.Name) + "\n\n")
 	count := map[string]int{}
 	for _, i := range b.Items {
-		count[i.Result]++
+		result := string(i.Result)
+		count[result]++
 		what := "Ensure that " + i.Text
 		if i.Evidence != "" {
 			what += "\nDetails: " + i.Evidence
 		}
-		if i.Remedy != "" {
-			what += "\nAction: " + i.Remedy
+		if len(i.Remedy) > 0 {
+			what += "\nAction: " + i.Remedy.String()
 		}
-		result := i.Result
 		if result == "none" {
 			result = "n/a"
 		}
 		line := o.paragraph(fmt.Sprintf("%-8s%-8s", i.Number, result), what)
-		if color := colors[i.Result]; color != nil {
-			line = strings.Replace(line, i.Result, color(i.Result), 1)
+		if color := colors[result]; color != nil {
+			line = strings.Replace(line, result, color(result), 1)
 		}
 		text.WriteString(strings.TrimRight(line, " \n") + "\n")
 	}

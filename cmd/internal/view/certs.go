@@ -4,41 +4,19 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/phases/diagnostics/certs"
 	"clusterctl/phases/model/pending"
 )
 
 // Certificates is every certificate of a cluster, and what is wrong with them.
 type Certificates struct {
-	At           time.Time     `json:"time"` // when they were looked at
-	Cluster      string        `json:"cluster"`
-	Certificates []Certificate `json:"certificates"`
-	Common       []CommonFile  `json:"common"`
-	Findings     []Finding     `json:"findings"`
+	At           time.Time           `json:"time"` // when they were looked at
+	Cluster      string              `json:"cluster"`
+	Certificates []certs.Certificate `json:"certificates"`
+	Common       []certs.Common      `json:"common"`
+	Findings     []Finding           `json:"findings"`
 	// Unfinished is written only as a metric.
 	Unfinished []pending.Operation `json:"-"`
-}
-
-// Certificate is one that a program or a person has.
-type Certificate struct {
-	Host   string           `json:"host"` // empty: this machine
-	Name   string           `json:"name"`
-	Path   string           `json:"path"`
-	File   *SeenCertificate `json:"file,omitempty"`   // omitted where it is missing or damaged
-	UsedAt string           `json:"usedAt,omitempty"` // where the one in use can be seen: an address or a file
-	Used   *SeenCertificate `json:"used,omitempty"`   // omitted where it was not seen
-}
-
-// SeenCertificate is a certificate that was seen.
-type SeenCertificate struct {
-	Serial string    `json:"serial"` // lower-case hex
-	End    time.Time `json:"end"`    // of the chain
-}
-
-// CommonFile is a file that must be the same on several hosts.
-type CommonFile struct {
-	Path   string   `json:"path"`
-	SHA256 string   `json:"sha256"` // of its content; empty where it is missing
-	Hosts  []string `json:"hosts"`  // that have this content
 }
 
 // Certificates writes c: a table and the findings, the fields of [Certificates], or metrics.
@@ -46,23 +24,7 @@ func (o Output) Certificates(c Certificates) error {
 	if o.Format == Prometheus {
 		return c.gauges().write(o)
 	}
-	c.At, c.Certificates = c.At.UTC(), orEmptyCopy(c.Certificates)
-	c.Common, c.Findings = orEmpty(c.Common), orEmpty(c.Findings)
-	for i := range c.Certificates {
-		c.Certificates[i].File, c.Certificates[i].Used = inUTC(c.Certificates[i].File), inUTC(c.Certificates[i].Used)
-	}
-	answer := struct {
-		Schema string `json:"schema"`
-		Certificates
-	}{schema, c}
-	return o.write(answer, func() string { return o.certificatesText(c) })
-}
-
-func inUTC(c *SeenCertificate) *SeenCertificate {
-	if c == nil {
-		return nil
-	}
-	return &SeenCertificate{c.Serial, c.End.UTC()}
+	return o.write(c, func() string { return o.certificatesText(c) })
 }
 
 func (o Output) certificatesText(c Certificates) string {
@@ -85,7 +47,7 @@ func (o Output) certificatesText(c Certificates) string {
 }
 
 // inUse says which certificate a program took: this one, or another with its end.
-func inUse(c Certificate, now time.Time) string {
+func inUse(c certs.Certificate, now time.Time) string {
 	switch {
 	case c.UsedAt == "":
 		return "-"
@@ -102,7 +64,7 @@ func (c Certificates) gauges() *gauges {
 	g := &gauges{cluster: c.Cluster}
 	ends := g.add("certificate_end_timestamp_seconds", "Expiration time of the certificate, or of its CA if that is earlier.")
 	for _, cert := range c.Certificates {
-		for i, seen := range []*SeenCertificate{cert.File, cert.Used} {
+		for i, seen := range []*certs.Seen{cert.File, cert.Used} {
 			if seen != nil {
 				ends(float64(seen.End.Unix()), "host", cert.Host, "name", cert.Name, "path", cert.Path,
 					"serial", seen.Serial, "seen", []string{"file", "in-use"}[i])

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/phases/diagnostics/status"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"
 )
@@ -43,9 +44,8 @@ func (o Output) Clusters(t ClusterTable, results []ClusterResult) error {
 		return o.print(clustersMarkdown(results))
 	}
 	answer := struct {
-		Schema   string          `json:"schema"`
 		Clusters []ClusterResult `json:"clusters"`
-	}{schema, orEmpty(results)}
+	}{results}
 	return o.write(answer, func() string { return o.clustersText(t, results) })
 }
 
@@ -189,8 +189,8 @@ func StatusTable() ClusterTable {
 			s.KubernetesVersion,
 			share(s.Hosts, func(h HostStatus) bool { return h.Reachable == "yes" }),
 			share(s.Hosts, func(h HostStatus) bool { return h.Node == "Ready" }) + unchecked(s.Hosts, func(h HostStatus) string { return h.Node }),
-			share(s.Etcd, func(m EtcdMember) bool { return m.Healthy }) + unchecked(s.Etcd, func(m EtcdMember) string { return m.Health }),
-			share(s.API, func(a APIServer) bool { return a.Readyz == "ok" }) + unchecked(s.API, func(a APIServer) string { return a.Health }),
+			share(s.Etcd, func(m status.Member) bool { return m.Healthy }) + unchecked(s.Etcd, func(m status.Member) string { return string(m.Health) }),
+			share(s.API, func(a status.Server) bool { return a.Readyz == "ok" }) + unchecked(s.API, func(a status.Server) string { return string(a.Health) }),
 			certificates, backup, fmt.Sprint(len(s.Problems)),
 		}
 	}}

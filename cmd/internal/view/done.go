@@ -31,10 +31,7 @@ func soaks(former string) string {
 
 // Done writes the end of a run and what to do next.
 func (o Output) Done(d Done) error {
-	return o.write(struct {
-		Schema string `json:"schema"`
-		Done
-	}{schema, d}, func() string {
+	return o.write(d, func() string {
 		text := fmt.Sprintf("Cluster %s is up: Kubernetes %s on %s.\n", d.Cluster, d.Version, plural(d.Hosts, "host"))
 		if d.Skipped > 0 {
 			text = fmt.Sprintf("Cluster %s runs Kubernetes %s on %d of %d hosts (%d skipped).\n", d.Cluster, d.Version, d.Hosts-d.Skipped, d.Hosts, d.Skipped)
@@ -68,10 +65,7 @@ type PhaseDone struct {
 
 // PhaseDone writes the end of a run of one phase.
 func (o Output) PhaseDone(d PhaseDone) error {
-	return o.write(struct {
-		Schema string `json:"schema"`
-		PhaseDone
-	}{schema, d}, func() string {
+	return o.write(d, func() string {
 		return fmt.Sprintf("Phase %s of cluster %s is done; %s\n", d.Phase, d.Cluster, remedy.Do("to run all phases").Run("clusterctl", "up", d.Spec))
 	})
 }
@@ -93,21 +87,13 @@ type Lock struct {
 
 // Locks writes who holds the lock; JSON is {"schema":"v1","cluster":...,"locks":[...]}.
 func (o Output) Locks(l Locks) error {
-	l.Locks = orEmptyCopy(l.Locks)
-	for i := range l.Locks {
-		l.Locks[i].Since = l.Locks[i].Since.UTC()
-	}
-	answer := struct {
-		Schema string `json:"schema"`
-		Locks
-	}{schema, l}
-	return o.write(answer, func() string {
+	return o.write(l, func() string {
 		if len(l.Locks) == 0 {
 			return "No lock is held on cluster " + oneLine(l.Cluster) + ".\n"
 		}
 		var rows [][]string
 		for _, lock := range l.Locks {
-			rows = append(rows, []string{lock.Where, lock.Holder, strconv.Itoa(lock.Process), lock.Since.Format(time.RFC3339), lock.Command})
+			rows = append(rows, []string{lock.Where, lock.Holder, strconv.Itoa(lock.Process), lock.Since.UTC().Format(time.RFC3339), lock.Command})
 		}
 		return o.table([]string{"LOCKED ON", "BY", "PROCESS", "SINCE", "RUNNING"}, rows)
 	})

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/phases/clients/etcdapi"
+	"clusterctl/phases/workflows/defrag"
 	"clusterctl/provision/remedy"
 )
 
@@ -26,12 +28,7 @@ type Backup struct {
 
 // Backups writes the backups of a cluster; JSON is {"schema":"v1","cluster":...,"backups":[...]}.
 func (o Output) Backups(b Backups, now time.Time) error {
-	b.Backups = orEmptyCopy(b.Backups)
-	answer := struct {
-		Schema string `json:"schema"`
-		Backups
-	}{schema, b}
-	return o.write(answer, func() string {
+	return o.write(b, func() string {
 		if len(b.Backups) == 0 {
 			return "Cluster " + oneLine(b.Cluster) + " has no backups on this machine, in a backup bucket or on a reachable host.\n"
 		}
@@ -67,11 +64,7 @@ type Proof struct {
 
 // Proof writes one sentence, or the fields of [Proof].
 func (o Output) Proof(p Proof) error {
-	answer := struct {
-		Schema string `json:"schema"`
-		Proof
-	}{schema, p}
-	return o.write(answer, func() string {
+	return o.write(p, func() string {
 		text := fmt.Sprintf("The backup can be restored: revision %d, %d keys, %s, in %d s on %s.\n", p.Revision, p.Keys, plural(p.Secrets, "Secret"), p.Seconds, p.Host)
 		for _, note := range p.Notes {
 			text += o.problems("note: ", note)
@@ -82,29 +75,10 @@ func (o Output) Proof(p Proof) error {
 
 // EtcdStatus is how a cluster's etcd is.
 type EtcdStatus struct {
-	Cluster  string       `json:"cluster"`
-	Quorum   string       `json:"quorum"` // in words
-	Members  []EtcdHealth `json:"members"`
-	Findings []Finding    `json:"findings"`
-}
-
-// EtcdHealth is one member as it sees itself.
-type EtcdHealth struct {
-	Name           string   `json:"name"`
-	Role           string   `json:"role"` // leader, follower, learner, leaderless; unreachable
-	Version        string   `json:"version,omitempty"`
-	Term           uint64   `json:"term,omitempty"`
-	Index          uint64   `json:"index,omitempty"`
-	Revision       int64    `json:"revision,omitempty"`
-	Behind         uint64   `json:"behind"` // entries of the log that another member has applied and this one has not
-	Bytes          int64    `json:"bytes,omitempty"`
-	BytesInUse     int64    `json:"bytesInUse,omitempty"`
-	Quota          int64    `json:"quota,omitempty"`
-	Alarms         []string `json:"alarms"`
-	SyncSeconds    float64  `json:"syncSeconds"`   // 99th percentile of writes of the log to the disk, since the member started
-	CommitSeconds  float64  `json:"commitSeconds"` // likewise of the database
-	LeaderChanges  int      `json:"leaderChanges"` // that the member saw since it started
-	UnreachedPeers []string `json:"unreachedPeers"`
+	Cluster  string           `json:"cluster"`
+	Quorum   string           `json:"quorum"` // in words
+	Members  []etcdapi.Health `json:"members"`
+	Findings []Finding        `json:"findings"`
 }
 
 // gauges are the metrics of the members that answer, and how many findings there are.
@@ -112,17 +86,17 @@ func (s EtcdStatus) gauges() *gauges {
 	g := &gauges{cluster: s.Cluster}
 	for _, m := range []struct {
 		name, help string
-		value      func(EtcdHealth) float64
+		value      func(etcdapi.Health) float64
 	}{
-		{"etcd_member_leads", "1 for the leader.", func(m EtcdHealth) float64 { return map[string]float64{"leader": 1}[m.Role] }},
-		{"etcd_member_behind", "Number of Raft entries by which the member lags.", func(m EtcdHealth) float64 { return float64(m.Behind) }},
-		{"etcd_database_bytes", "Size of the database.", func(m EtcdHealth) float64 { return float64(m.Bytes) }},
-		{"etcd_database_used_bytes", "Bytes of the database that are in use.", func(m EtcdHealth) float64 { return float64(m.BytesInUse) }},
-		{"etcd_database_quota_bytes", "Database size at which etcd rejects writes.", func(m EtcdHealth) float64 { return float64(m.Quota) }},
-		{"etcd_sync_seconds", "99th percentile of WAL fsync latency since the member started.", func(m EtcdHealth) float64 { return m.SyncSeconds }},
-		{"etcd_commit_seconds", "99th percentile of backend commit latency since the member started.", func(m EtcdHealth) float64 { return m.CommitSeconds }},
-		{"etcd_leader_changes", "Number of leader changes since the member started.", func(m EtcdHealth) float64 { return float64(m.LeaderChanges) }},
-		{"etcd_alarms", "Alarms of the member.", func(m EtcdHealth) float64 { return float64(len(m.Alarms)) }},
+		{"etcd_member_leads", "1 for the leader.", func(m etcdapi.Health) float64 { return map[string]float64{"leader": 1}[m.Role] }},
+		{"etcd_member_behind", "Number of Raft entries by which the member lags.", func(m etcdapi.Health) float64 { return float64(m.Behind) }},
+		{"etcd_database_bytes", "Size of the database.", func(m etcdapi.Health) float64 { return float64(m.Bytes) }},
+		{"etcd_database_used_bytes", "Bytes of the database that are in use.", func(m etcdapi.Health) float64 { return float64(m.BytesInUse) }},
+		{"etcd_database_quota_bytes", "Database size at which etcd rejects writes.", func(m etcdapi.Health) float64 { return float64(m.Quota) }},
+		{"etcd_sync_seconds", "99th percentile of WAL fsync latency since the member started.", func(m etcdapi.Health) float64 { return m.SyncSeconds }},
+		{"etcd_commit_seconds", "99th percentile of backend commit latency since the member started.", func(m etcdapi.Health) float64 { return m.CommitSeconds }},
+		{"etcd_leader_changes", "Number of leader changes since the member started.", func(m etcdapi.Health) float64 { return float64(m.LeaderChanges) }},
+		{"etcd_alarms", "Alarms of the member.", func(m etcdapi.Health) float64 { return float64(len(m.Alarms)) }},
 	} {
 		add := g.add(m.name, m.help)
 		for _, member := range s.Members {
@@ -144,15 +118,7 @@ func (o Output) EtcdStatus(s EtcdStatus) error {
 	if o.Format == Prometheus {
 		return s.gauges().write(o)
 	}
-	s.Members, s.Findings = orEmptyCopy(s.Members), orEmpty(s.Findings)
-	for i := range s.Members {
-		s.Members[i].Alarms, s.Members[i].UnreachedPeers = orEmpty(s.Members[i].Alarms), orEmpty(s.Members[i].UnreachedPeers)
-	}
-	answer := struct {
-		Schema string `json:"schema"`
-		EtcdStatus
-	}{schema, s}
-	return o.write(answer, func() string {
+	return o.write(s, func() string {
 		var rows [][]string
 		for _, m := range s.Members {
 			rows = append(rows, memberRow(m))
@@ -163,7 +129,7 @@ func (o Output) EtcdStatus(s EtcdStatus) error {
 	})
 }
 
-func memberRow(m EtcdHealth) []string {
+func memberRow(m etcdapi.Health) []string {
 	if m.Version == "" {
 		return []string{m.Name, m.Role}
 	}
@@ -180,25 +146,13 @@ func memberRow(m EtcdHealth) []string {
 
 // Defragmented is what became of the members' databases.
 type Defragmented struct {
-	Cluster string  `json:"cluster"`
-	Members []Saved `json:"members"`
-}
-
-// Saved is the size of a member's database in bytes; where nothing was to be won it is the same.
-type Saved struct {
-	Member string `json:"member"`
-	Before int64  `json:"before"`
-	After  int64  `json:"after"`
+	Cluster string         `json:"cluster"`
+	Members []defrag.Saved `json:"members"`
 }
 
 // Defragmented writes the sizes before and after.
 func (o Output) Defragmented(d Defragmented) error {
-	d.Members = orEmpty(d.Members)
-	answer := struct {
-		Schema string `json:"schema"`
-		Defragmented
-	}{schema, d}
-	return o.write(answer, func() string {
+	return o.write(d, func() string {
 		var rows [][]string
 		for _, m := range d.Members {
 			rows = append(rows, []string{m.Member, humanSize(m.Before), humanSize(m.After)})

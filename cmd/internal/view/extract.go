@@ -21,20 +21,14 @@ type Extracted struct {
 
 // Extracted writes e.
 func (o Output) Extracted(e Extracted) error {
-	e.Omitted, e.Unreadable, e.Volumes, e.Notes = orEmpty(e.Omitted), orEmpty(e.Unreadable), orEmpty(e.Volumes), orEmpty(e.Notes)
-	answer := struct {
-		Schema string `json:"schema"`
-		Extracted
-	}{schema, e}
-	return o.write(answer, func() string { return o.extractedText(e) })
+	return o.write(e, func() string { return o.extractedText(e) })
 }
 
 // ImportedObjects writes the result of "etcd import".
 func (o Output) ImportedObjects(count int) error {
 	answer := struct {
-		Schema  string `json:"schema"`
-		Objects int    `json:"objects"`
-	}{schema, count}
+		Objects int `json:"objects"`
+	}{count}
 	return o.write(answer, func() string { return fmt.Sprintf("Imported objects: %d\n", count) })
 }
 

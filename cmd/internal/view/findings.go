@@ -30,9 +30,8 @@ type Finding struct {
 // shown once; JSON is {"schema":"v1","findings":[...]}, never folded.
 func (o Output) Findings(findings []Finding) error {
 	answer := struct {
-		Schema   string    `json:"schema"`
 		Findings []Finding `json:"findings"`
-	}{schema, orEmpty(findings)}
+	}{findings}
 	return o.write(answer, func() string { return o.findingsText(findings) })
 }
 
@@ -121,12 +120,7 @@ type HostClock struct {
 
 // Checkup writes c: a table of clocks and the findings, or the fields of [Checkup].
 func (o Output) Checkup(c Checkup) error {
-	c.At, c.UnattendedUntil, c.Hosts, c.Findings = c.At.UTC(), c.UnattendedUntil.UTC(), orEmpty(c.Hosts), orEmpty(c.Findings)
-	answer := struct {
-		Schema string `json:"schema"`
-		Checkup
-	}{schema, c}
-	return o.write(answer, func() string { return o.checkupText(c) })
+	return o.write(c, func() string { return o.checkupText(c) })
 }
 
 func (o Output) checkupText(c Checkup) string {

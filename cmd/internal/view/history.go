@@ -24,31 +24,9 @@ type Run struct {
 	Result  string    `json:"result"` // done, failed, stopped, interrupted or unfinished
 	Error   string    `json:"error,omitempty"`
 	Changes int       `json:"changes"` // completed steps
-	RunOrigin
-	Credential *Credential   `json:"credential,omitempty"`
-	Purpose    state.Purpose `json:"intent,omitzero"`
-}
-
-// RunOrigin says who started a run. Earlier releases did not record it.
-type RunOrigin struct {
-	User       string `json:"user,omitempty"`
-	Machine    string `json:"machine,omitempty"`
-	Actor      string `json:"actor,omitempty"`
-	Commit     string `json:"commit,omitempty"`
-	CommitTime int64  `json:"-"`
-	Modified   bool   `json:"modified,omitempty"`
-	CIJob      string `json:"ciJob,omitempty"`
-	Version    string `json:"version,omitempty"`
-	SpecSHA256 string `json:"specSHA256,omitempty"`
-}
-
-// Credential is the certificate of an issued kubeconfig.
-type Credential struct {
-	User    string    `json:"user"`
-	Groups  []string  `json:"groups,omitempty"`
-	Serial  string    `json:"serial"`
-	Expires time.Time `json:"expires"`
-	Issuer  string    `json:"issuer,omitempty"` // the key ID of the CA
+	state.Origin
+	Credential *state.Credential `json:"credential,omitempty"`
+	Purpose    state.Purpose     `json:"intent,omitzero"`
 }
 
 // RunDetails is one run with its steps.
@@ -69,11 +47,7 @@ type RunStep struct {
 
 // History writes a list of runs.
 func (o Output) History(h History) error {
-	h.Runs = orEmpty(h.Runs)
-	return o.write(struct {
-		Schema string `json:"schema"`
-		History
-	}{schema, h}, func() string {
+	return o.write(h, func() string {
 		if len(h.Runs) == 0 {
 			return "Cluster " + oneLine(h.Cluster) + " has no recorded runs.\n"
 		}
@@ -114,7 +88,7 @@ func (r Run) intent() string {
 	return strings.Join(parts, ", ")
 }
 
-func (r RunOrigin) who() string {
+func (r Run) who() string {
 	account := strings.Trim(r.User+"@"+r.Machine, "@")
 	if r.Actor != "" && r.Actor != r.User {
 		return r.Actor + " as " + account
@@ -122,7 +96,7 @@ func (r RunOrigin) who() string {
 	return account
 }
 
-func (r RunOrigin) shortCommit() string {
+func (r Run) shortCommit() string {
 	short := r.Commit[:min(len(r.Commit), 8)]
 	if r.Modified {
 		short += "-dirty"
@@ -132,11 +106,7 @@ func (r RunOrigin) shortCommit() string {
 
 // RunDetails writes one run.
 func (o Output) RunDetails(d RunDetails) error {
-	d.Steps = orEmpty(d.Steps)
-	return o.write(struct {
-		Schema string `json:"schema"`
-		RunDetails
-	}{schema, d}, func() string {
+	return o.write(d, func() string {
 		var b strings.Builder
 		for _, f := range d.fields() {
 			if f[1] != "" {

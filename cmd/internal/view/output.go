@@ -1,23 +1,16 @@
 // Package view is the only package that prints. It shows plans, status, findings, tables and
 // progress to people, or as JSON to programs.
 //
-// Every JSON answer is one object whose field "schema" is "v1". Fields are only added within a
-// schema version. Lists are never null and have a stable order; times are RFC 3339 in UTC,
-// sizes are bytes, durations are seconds. The shapes are documented at their types: [Plan],
-// [Status], [Findings], [Version]. Progress as JSON is one [ProgressLine] object a line.
+// docs/reference/json.md describes the JSON output. A result can contain the types of other packages, so
+// their JSON tags are part of that interface.
 package view
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 )
-
-// schema is the version of all JSON shapes.
-const schema = "v1"
 
 // Output writes results, as a rule to standard output.
 type Output struct {
@@ -39,35 +32,6 @@ func NewOutput(w io.Writer, format Format) Output {
 		o.Width = sizeOf(w).width
 	}
 	return o
-}
-
-// write writes v as JSON or text, as the format says.
-func (o Output) write(v any, text func() string) error {
-	if o.Format != JSON {
-		return o.print(text())
-	}
-	return o.JSON(v)
-}
-
-// JSON writes v as indented JSON whatever the format is. Results that have a method of their
-// own (Plan, Status, ...) need not be written with it.
-func (o Output) JSON(v any) error {
-	var document bytes.Buffer
-	enc := json.NewEncoder(&document)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	if err := enc.Encode(v); err != nil {
-		return err
-	}
-	return o.printJSON(document.Bytes())
-}
-
-// orEmpty makes a list that JSON writes as [] and not as null.
-func orEmpty[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
 }
 
 // Format is how results are written. It is a flag value (pflag.Value) that refuses anything
@@ -113,10 +77,10 @@ func (f FormatFlag) Set(s string) error { return f.Format.set(s, f.Known...) }
 // Names are the values that the flag takes.
 func (f FormatFlag) Names() []string { return names(f.Known) }
 
-func names(known []Format) []string {
-	out := make([]string, len(known))
-	for i, f := range known {
-		out[i] = string(f)
+func names[S ~string](values []S) []string {
+	out := make([]string, len(values))
+	for i, value := range values {
+		out[i] = string(value)
 	}
 	return out
 }
@@ -135,12 +99,7 @@ type Version struct {
 
 // Version writes v.
 func (o Output) Version(v Version) error {
-	v.Kubernetes = orEmpty(v.Kubernetes)
-	answer := struct {
-		Schema string `json:"schema"`
-		Version
-	}{schema, v}
-	return o.write(answer, func() string {
+	return o.write(v, func() string {
 		var b strings.Builder
 		fmt.Fprintf(&b, "clusterctl %s", v.Version)
 		switch {

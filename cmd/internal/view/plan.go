@@ -6,12 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components/resource"
 	"clusterctl/phases/model/pending"
+	"clusterctl/provision"
 	"clusterctl/provision/remedy"
 )
 
 // Verb says what a change or a step does. Others than these are shown as they are.
-type Verb string
+type Verb = string
 
 const (
 	Create  Verb = "create"
@@ -25,27 +27,19 @@ const (
 
 // Plan is what a run would change.
 type Plan struct {
-	Cluster  string          `json:"cluster"`
-	Impact   *Impact         `json:"impact,omitempty"`
-	Provider []Change        `json:"provider"`           // machines and what belongs to them
-	Phases   []PhasePlan     `json:"phases"`             // in the order of the run; those without steps may be omitted
-	Notes    remedy.Problems `json:"notes"`              // what a reader must know, such as what cannot be planned yet
-	Errors   []string        `json:"errors"`             // why up would refuse it, or could not do all of it; text does not show them
-	Findings []Finding       `json:"findings,omitempty"` // text shows them separately
+	Cluster  string             `json:"cluster"`
+	Impact   *Impact            `json:"impact,omitempty"`
+	Provider []provision.Change `json:"provider"`           // machines and what belongs to them
+	Phases   []PhasePlan        `json:"phases"`             // in the order of the run; those without steps may be omitted
+	Notes    remedy.Problems    `json:"notes"`              // what a reader must know, such as what cannot be planned yet
+	Errors   []string           `json:"errors"`             // why up would refuse it, or could not do all of it; text does not show them
+	Findings []Finding          `json:"findings,omitempty"` // text shows them separately
 	// Unfinished lists the operations that have begun and not ended.
 	Unfinished []pending.Operation `json:"unfinished,omitempty"`
 	// Warnings are those of the checks. Only Markdown has them, because the other formats write findings to stderr.
 	Warnings []string `json:"-"`
 	// FullCommand lists the steps that the text only counts. It is empty if no command previews this run.
 	FullCommand remedy.Command `json:"-"`
-}
-
-// Change is one change of a provider.
-type Change struct {
-	Verb   Verb   `json:"verb"`
-	Kind   string `json:"kind"`
-	Name   string `json:"name"`
-	Detail string `json:"detail,omitempty"`
 }
 
 // PhasePlan is the steps of one phase.
@@ -68,7 +62,7 @@ type Step struct {
 	Title string `json:"title"`         // one line, no secrets
 	Why   string `json:"why,omitempty"` // the reason
 	// Changes is what an update changes, or the content of a new configuration file.
-	Changes []Difference `json:"changes,omitempty"`
+	Changes []resource.Change `json:"changes,omitempty"`
 
 	FirstStart  bool `json:"-"` // see plan.Step
 	OnlyRereads bool `json:"-"`
@@ -117,10 +111,9 @@ func (o Output) Plan(p Plan, full bool) error {
 		return o.print(o.planMarkdown(p))
 	}
 	answer := struct {
-		Schema string `json:"schema"`
 		Plan
 		Summary Summary `json:"summary"`
-	}{schema, p.complete(), p.Summary()}
+	}{p.withoutUnchanged(), p.Summary()}
 	much := counted
 	if full {
 		much = whole
@@ -129,25 +122,20 @@ func (o Output) Plan(p Plan, full bool) error {
 }
 
 // changes is the provider's part without what stays.
-func (p Plan) changes() []Change {
-	return slices.DeleteFunc(slices.Clone(p.Provider), func(c Change) bool { return c.Verb == Keep })
+func (p Plan) changes() []provision.Change {
+	return slices.DeleteFunc(slices.Clone(p.Provider), func(c provision.Change) bool { return c.Verb == Keep })
 }
 
-// complete replaces lists that are nil, for JSON, and drops what does not change: hosts and
-// phases without steps, and what the provider keeps.
-func (p Plan) complete() Plan {
-	p.Provider, p.Notes, p.Errors = orEmpty(p.changes()), orEmpty(p.Notes), orEmpty(p.Errors)
-	if p.Impact != nil {
-		p.Impact = p.Impact.complete()
-	}
-	phases := []PhasePlan{}
+// withoutUnchanged drops the hosts and phases without steps, and the resources that the provider keeps.
+func (p Plan) withoutUnchanged() Plan {
+	var phases []PhasePlan
 	for _, phase := range p.Phases {
 		phase.Hosts = slices.DeleteFunc(slices.Clone(phase.Hosts), func(h HostPlan) bool { return len(h.Steps) == 0 })
 		if len(phase.Hosts) > 0 {
 			phases = append(phases, phase)
 		}
 	}
-	p.Phases = phases
+	p.Provider, p.Phases = p.changes(), phases
 	return p
 }
 
@@ -162,7 +150,7 @@ const (
 
 func (o Output) planText(p Plan, much detail) string {
 	paint := palette(o.Color)
-	p = p.complete()
+	p = p.withoutUnchanged()
 	var b strings.Builder
 	b.WriteString(o.impactText(p, much))
 	first := much == counted && p.Impact != nil && p.Impact.NewCluster

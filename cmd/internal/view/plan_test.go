@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/e2e/golden"
+	"clusterctl/provision"
 	"clusterctl/provision/remedy"
 )
 
@@ -18,10 +19,10 @@ func examplePlan() Plan {
 	}
 	return Plan{
 		Cluster: "dev",
-		Provider: []Change{
-			{Create, "host", "worker-2", "10.89.0.6"},
-			{Keep, "host", "worker-1", ""},
-			{Delete, "host", "old-1", "not in the spec"},
+		Provider: []provision.Change{
+			{Verb: Create, Kind: "host", Name: "worker-2", Detail: "10.89.0.6"},
+			{Verb: Keep, Kind: "host", Name: "worker-1", Detail: ""},
+			{Verb: Delete, Kind: "host", Name: "old-1", Detail: "not in the spec"},
 		},
 		Phases: []PhasePlan{
 			{Name: "os", Doc: "kernel settings and modules", Hosts: []HostPlan{{Host: "cp-1"}}},
@@ -75,7 +76,7 @@ func TestThePlanOfANewClusterFitsAScreen(t *testing.T) {
 func TestPlanWithoutChanges(t *testing.T) {
 	p := Plan{
 		Cluster:  "dev",
-		Provider: []Change{{Verb: Keep, Kind: "host", Name: "cp-1"}},
+		Provider: []provision.Change{{Verb: Keep, Kind: "host", Name: "cp-1"}},
 		Phases:   []PhasePlan{{Name: "os", Hosts: []HostPlan{{Host: "cp-1"}}}},
 	}
 	goldens(t, "plan-empty", func(o Output) error { return o.Plan(p, false) }, "txt", "json")

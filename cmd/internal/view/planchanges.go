@@ -8,14 +8,6 @@ import (
 	"clusterctl/components/resource"
 )
 
-// Difference is one difference that a step removes. It contains no secret.
-type Difference struct {
-	Op    resource.Op `json:"op"`
-	Field string      `json:"field,omitempty"` // empty for a line of a text file
-	Old   string      `json:"old,omitempty"`
-	New   string      `json:"new,omitempty"`
-}
-
 func sameStep(a, b Step) bool {
 	return a.Verb == b.Verb && a.Kind == b.Kind && a.Title == b.Title && a.Why == b.Why && slices.Equal(a.Changes, b.Changes)
 }
@@ -56,7 +48,7 @@ func (d differenceLines) of(s Step, hosts string) string {
 	}
 	var b strings.Builder
 	for _, c := range changes {
-		b.WriteString(changeIndent + c.text(d.paint) + "\n")
+		b.WriteString(changeIndent + differenceText(c, d.paint) + "\n")
 	}
 	if more := len(s.Changes) - len(changes); more > 0 {
 		b.WriteString(changeIndent + d.paint.faint(fmt.Sprintf("and %d more", more)) + "\n")
@@ -64,8 +56,8 @@ func (d differenceLines) of(s Step, hosts string) string {
 	return b.String()
 }
 
-// text is a difference on one line: ~ maxPods: 110 -> 50.
-func (c Difference) text(paint palette) string {
+// differenceText is a difference on one line: ~ maxPods: 110 -> 50.
+func differenceText(c resource.Change, paint palette) string {
 	mark, value := paint.yellow("~"), c.New
 	switch {
 	case c.Op == resource.Added:

@@ -10,11 +10,12 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/model/plan"
+	"clusterctl/provision"
 	"clusterctl/provision/remedy"
 )
 
 func TestEqualChangesArePrintedOnce(t *testing.T) {
-	edit := Step{Verb: Update, Kind: "file", Title: "/etc/a", Changes: []Difference{{resource.Changed, "maxPods", "110", "50"}}}
+	edit := Step{Verb: Update, Kind: "file", Title: "/etc/a", Changes: []resource.Change{{Op: resource.Changed, Field: "maxPods", Old: "110", New: "50"}}}
 	other := Step{Verb: Restart, Kind: "unit", Title: "kubelet.service"}
 	phase := PhasePlan{Name: "nodes", Hosts: []HostPlan{{"w-1", []Step{edit}}, {"w-2", []Step{edit}}, {"w-3", []Step{edit, other}}}}
 	if got := phaseText(false, phase, counted); strings.Count(got, "~ maxPods: 110 -> 50\n") != 1 || !strings.Contains(got, "same changes as on w-1, w-2\n") {
@@ -26,7 +27,7 @@ func TestEqualChangesArePrintedOnce(t *testing.T) {
 }
 
 func TestLongDiffsAreShortened(t *testing.T) {
-	edit := Step{Verb: Update, Kind: "file", Title: "/etc/a", Changes: slices.Repeat([]Difference{{Op: resource.Removed, Old: "line\x1b[2J\r"}}, 20)}
+	edit := Step{Verb: Update, Kind: "file", Title: "/etc/a", Changes: slices.Repeat([]resource.Change{{Op: resource.Removed, Old: "line\x1b[2J\r"}}, 20)}
 	p := Plan{FullCommand: remedy.Clusterctl("plan", "dev.yaml", "--full"), Phases: []PhasePlan{{Name: "os", Hosts: []HostPlan{{"w-1", []Step{edit}}}}}}
 	if got := (Output{}).planText(p, counted); strings.Count(got, "- line\n") != 12 || !strings.Contains(got, "and 8 more\n") || !strings.Contains(got, "--full") {
 		t.Errorf("got\n%s", got)
@@ -47,7 +48,7 @@ func TestIncompleteImpactPromisesNothing(t *testing.T) {
 func TestFirstPlanOfALargeCloudClusterFitsAScreen(t *testing.T) {
 	p := Plan{Cluster: "dev", FullCommand: remedy.Clusterctl("plan", "dev.yaml", "--full"), Impact: &Impact{NewCluster: true, Version: "v1.37.4"}}
 	for _, kind := range []string{"network", "subnet", "firewall rule", "load balancer", "address", "policy", "role", "gateway", "route", "key pair"} {
-		p.Provider = append(p.Provider, slices.Repeat([]Change{{Verb: Create, Kind: kind}}, 2)...)
+		p.Provider = append(p.Provider, slices.Repeat([]provision.Change{{Verb: Create, Kind: kind}}, 2)...)
 	}
 	var hosts []HostPlan
 	for i := range 200 {

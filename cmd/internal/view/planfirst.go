@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
+
+	"clusterctl/provision"
 )
 
 // firstPlanText summarizes the steps that create a cluster, so that the plan fits one screen. It lists only the steps
 // that change something that the hosts or the provider already have.
-func (o Output) firstPlanText(provider []Change, phases []PhasePlan) string {
+func (o Output) firstPlanText(provider []provision.Change, phases []PhasePlan) string {
 	paint := palette(o.Color)
 	type change struct{ line, host string }
 	var existing []change

@@ -3,10 +3,12 @@ package view
 import (
 	"slices"
 	"testing"
+
+	"clusterctl/components/resource"
 )
 
 func TestGrantsAreShownWithTheirScope(t *testing.T) {
-	rows := Impact{Grants: []Grant{
+	rows := Impact{Grants: []resource.Grant{
 		{Role: "ClusterRole edit", Namespace: "shop", Subjects: []string{"Group shop", "User jo"}},
 		{Role: "ClusterRole admin", Subjects: []string{"Group ops"}},
 	}}.rows(grouped)

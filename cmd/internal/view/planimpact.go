@@ -4,36 +4,41 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/checks/check"
+	"clusterctl/phases/checks/withdrawal"
+	"clusterctl/phases/pipeline/session"
 )
 
 // Impact is what a run means for the operators and users of a cluster.
 type Impact struct {
-	NewCluster       bool           `json:"newCluster"`
-	Version          string         `json:"kubernetesVersion"` // after the run
-	PreviousVersions []string       `json:"previousVersions"`  // empty if the version does not change
-	Added            []PlannedHost  `json:"addedHosts"`
-	Removed          []PlannedHost  `json:"removedHosts"`
-	Replaced         []PlannedHost  `json:"replacedHosts"`
-	Drains           []string       `json:"drains"`
-	Evictions        []Eviction     `json:"evictions"`
-	Restarts         []Interruption `json:"restarts"`
-	Stops            []Interruption `json:"stops"`
-	APIDowntime      []string       `json:"apiDowntime"` // the reasons; empty if the API stays available
-	Outages          []Outage       `json:"workloadDowntime"`
-	Grants           []Grant        `json:"grants"`
-	Withdrawals      []Withdrawal   `json:"withdrawals"`
-	DeletedData      []string       `json:"deletedData"`
-	OtherEffects     []OtherEffect  `json:"otherEffects"`
-	RequiredFlags    []string       `json:"requiredFlags"`
-	Kinds            []string       `json:"kinds"`      // the values that --allow needs
-	Incomplete       bool           `json:"incomplete"` // some resources could not be inspected
+	NewCluster       bool                    `json:"newCluster"`
+	Version          string                  `json:"kubernetesVersion"` // after the run
+	PreviousVersions []string                `json:"previousVersions"`  // empty if the version does not change
+	Added            []PlannedHost           `json:"addedHosts"`
+	Removed          []PlannedHost           `json:"removedHosts"`
+	Replaced         []PlannedHost           `json:"replacedHosts"`
+	Drains           []string                `json:"drains"`
+	Evictions        []session.Eviction      `json:"evictions"`
+	Restarts         []session.Interruption  `json:"restarts"`
+	Stops            []session.Interruption  `json:"stops"`
+	APIDowntime      []string                `json:"apiDowntime"` // the reasons; empty if the API stays available
+	Outages          []check.Outage          `json:"workloadDowntime"`
+	Grants           []resource.Grant        `json:"grants"`
+	Withdrawals      []withdrawal.Withdrawal `json:"withdrawals"`
+	DeletedData      []string                `json:"deletedData"`
+	OtherEffects     []OtherEffect           `json:"otherEffects"`
+	RequiredFlags    []string                `json:"requiredFlags"`
+	Kinds            []session.ImpactKind    `json:"kinds"`      // the values that --allow needs
+	Incomplete       bool                    `json:"incomplete"` // some resources could not be inspected
 
 	// The public keys for which the cluster's keys are now encrypted, or no longer.
 	AddedRecipients   []string `json:"addedRecipients"`
 	RemovedRecipients []string `json:"removedRecipients"`
 	DecryptsState     bool     `json:"decryptsState"` // the keys will be stored without encryption
 
-	Budgets []SatisfiedBudget `json:"satisfiedBudgets"`
+	Budgets []check.SatisfiedBudget `json:"satisfiedBudgets"`
 }
 
 // PlannedHost is a host that a run adds, removes or replaces.
@@ -41,43 +46,6 @@ type PlannedHost struct {
 	Name    string `json:"name"`
 	Role    string `json:"role"`
 	Address string `json:"address,omitempty"` // empty if it is not known yet
-}
-
-// Eviction is a workload that loses pods because the labels or taints of their nodes change.
-type Eviction struct {
-	Kind      string   `json:"kind"`
-	Namespace string   `json:"namespace"`
-	Name      string   `json:"name"`
-	Nodes     []string `json:"nodes"`
-}
-
-// Outage is a workload that has no ready replica while a node is drained or rebooted.
-type Outage struct {
-	Kind      string `json:"kind"`
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
-	Node      string `json:"node"`
-	Reason    string `json:"reason"`
-}
-
-// SatisfiedBudget is a PodDisruptionBudget that allows the drain of a node only because an extra replica starts first.
-type SatisfiedBudget struct {
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
-	Node      string `json:"node"`
-}
-
-// Interruption is a component that a run restarts or stops.
-type Interruption struct {
-	Component string   `json:"component"`
-	Hosts     []string `json:"hosts"`
-}
-
-// Grant is a role that a run gives to new subjects.
-type Grant struct {
-	Role      string   `json:"role"`
-	Namespace string   `json:"namespace,omitempty"` // empty for the whole cluster
-	Subjects  []string `json:"subjects"`
 }
 
 // OtherEffect is a change of a file or an object that is not known to be harmless.
@@ -98,16 +66,8 @@ func otherEffectItems(effects []OtherEffect, names func([]string) string) (out [
 	return out
 }
 
-// Withdrawal is something that clients or workloads can depend on, and that a run takes away.
-type Withdrawal struct {
-	What   string   `json:"what"`
-	Users  []string `json:"users"`
-	Unseen string   `json:"unseenUsers,omitempty"` // the kind of users that the API does not show
-	Remedy string   `json:"remedy,omitempty"`
-}
-
 // withdrawalItems starts with the items that have known users, because a long list is truncated.
-func withdrawalItems(all []Withdrawal, much detail) []string {
+func withdrawalItems(all []withdrawal.Withdrawal, much detail) []string {
 	var used, others []string
 	for _, w := range all {
 		users := w.Users
@@ -121,7 +81,7 @@ func withdrawalItems(all []Withdrawal, much detail) []string {
 		if w.Unseen != "" {
 			parts = append(parts, "clusterctl cannot see "+w.Unseen)
 		}
-		text := strings.TrimSuffix(strings.Join(append(parts, w.Remedy), "; "), "; ")
+		text := strings.TrimSuffix(strings.Join(append(parts, w.Remedy.String()), "; "), "; ")
 		if len(users) > 0 {
 			used = append(used, text)
 		} else {
@@ -132,7 +92,7 @@ func withdrawalItems(all []Withdrawal, much detail) []string {
 }
 
 // grantItems starts with the cluster-wide grants, because a long list is truncated.
-func grantItems(grants []Grant) []string {
+func grantItems(grants []resource.Grant) []string {
 	var wide, namespaced []string
 	for _, g := range grants {
 		if to := " to " + strings.Join(g.Subjects, ", "); g.Namespace == "" {
@@ -142,18 +102,6 @@ func grantItems(grants []Grant) []string {
 		}
 	}
 	return append(wide, namespaced...)
-}
-
-// complete replaces nil lists, for JSON.
-func (i Impact) complete() *Impact {
-	i.Added, i.Removed, i.Replaced = orEmpty(i.Added), orEmpty(i.Removed), orEmpty(i.Replaced)
-	i.Evictions, i.Restarts, i.Stops = orEmpty(i.Evictions), orEmpty(i.Restarts), orEmpty(i.Stops)
-	i.PreviousVersions, i.Drains, i.APIDowntime = orEmpty(i.PreviousVersions), orEmpty(i.Drains), orEmpty(i.APIDowntime)
-	i.Grants, i.DeletedData, i.RequiredFlags = orEmpty(i.Grants), orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
-	i.Withdrawals, i.Kinds, i.Outages = orEmpty(i.Withdrawals), orEmpty(i.Kinds), orEmpty(i.Outages)
-	i.AddedRecipients, i.RemovedRecipients = orEmpty(i.AddedRecipients), orEmpty(i.RemovedRecipients)
-	i.Budgets, i.OtherEffects = orEmpty(i.Budgets), orEmpty(i.OtherEffects)
-	return &i
 }
 
 // impactRow is one topic of the impact, with a line for each item.
@@ -260,9 +208,9 @@ func hostItems(hosts []PlannedHost) []string {
 }
 
 // interruptions has one item for the components that are interrupted on the same hosts.
-func interruptions(all []Interruption, names func([]string) string) []string {
+func interruptions(all []session.Interruption, names func([]string) string) []string {
 	var out []string
-	for _, group := range fold(all, func(a, b Interruption) bool {
+	for _, group := range fold(all, func(a, b session.Interruption) bool {
 		return slices.Equal(slices.Sorted(slices.Values(a.Hosts)), slices.Sorted(slices.Values(b.Hosts)))
 	}) {
 		var components []string

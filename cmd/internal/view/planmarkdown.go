@@ -17,7 +17,7 @@ const markdownErrors = 20
 // planMarkdown is a plan for a comment: a table of the phases, and the steps in a part that is
 // folded away. What does not fit is omitted, and said to be.
 func (o Output) planMarkdown(p Plan) string {
-	p = p.complete()
+	p = p.withoutUnchanged()
 	var b strings.Builder
 	s := p.Summary()
 	fmt.Fprintf(&b, "### Cluster %s: %s\n\n", markdownText(p.Cluster), markdownVerdict(s))

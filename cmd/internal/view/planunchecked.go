@@ -39,5 +39,5 @@ func withoutUnchecked(paint palette, phases []PhasePlan) ([]PhasePlan, string) {
 		}
 		text += fmt.Sprintf("? cannot check %s on %s %s\n", plural(len(same), "resource"), hostNames(hosts), paint.faint("("+oneLine(same[0].why)+")"))
 	}
-	return Plan{Phases: rest}.complete().Phases, text
+	return Plan{Phases: rest}.withoutUnchanged().Phases, text
 }

@@ -3,6 +3,8 @@ package view
 import (
 	"strings"
 	"testing"
+
+	"clusterctl/provision"
 )
 
 func TestMarkdownPlanHasTheWarningsOfItsChanges(t *testing.T) {
@@ -11,7 +13,7 @@ func TestMarkdownPlanHasTheWarningsOfItsChanges(t *testing.T) {
 	if got := (Output{}).planMarkdown(p); strings.Contains(got, want) {
 		t.Errorf("an empty plan is\n%s", got)
 	}
-	p.Provider = []Change{{Verb: "create", Kind: "host", Name: "worker-1"}}
+	p.Provider = []provision.Change{{Verb: "create", Kind: "host", Name: "worker-1"}}
 	if got := (Output{}).planMarkdown(p); !strings.Contains(got, want) {
 		t.Errorf("the plan is\n%s", got)
 	}

@@ -1,7 +1,8 @@
 package view
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"strings"
 	"time"
@@ -49,9 +50,9 @@ func NewFailure(code string, err error) *Failure {
 
 // Result writes a result together with the command's own fields, which are a JSON object or empty.
 func (o Output) Result(r Result, own []byte) error {
-	r.Schema, r.Runs, r.RemainingHosts, r.Findings, r.Changes.Hosts = schema, orEmpty(r.Runs), orEmpty(r.RemainingHosts), orEmpty(r.Findings), orEmpty(r.Changes.Hosts)
-	common, err := json.Marshal(r)
-	fields := map[string]json.RawMessage{}
+	r.Schema = schema
+	common, err := json.Marshal(r, jsonOptions)
+	fields := map[string]jsontext.Value{}
 	for _, object := range [][]byte{own, common} {
 		if err == nil && len(object) > 0 {
 			err = json.Unmarshal(object, &fields)
@@ -87,10 +88,9 @@ func ActiveRunText(r session.ActiveRun) string {
 // Pausing writes which run has accepted a pause. run is nil if there is none.
 func (o Output) Pausing(cluster string, run *session.ActiveRun) error {
 	return o.write(struct {
-		Schema  string             `json:"schema"`
 		Cluster string             `json:"cluster"`
 		Running *session.ActiveRun `json:"running,omitempty"`
-	}{schema, cluster, run}, func() string {
+	}{cluster, run}, func() string {
 		if run == nil {
 			return "No run holds the lock of cluster " + oneLine(cluster) + ".\n"
 		}

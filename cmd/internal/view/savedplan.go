@@ -12,9 +12,8 @@ import (
 // SavedPlans writes what the plans in a file allow.
 func (o Output) SavedPlans(plans []run.SavedPlan) error {
 	return o.write(struct {
-		Schema   string          `json:"schema"`
 		Clusters []run.SavedPlan `json:"clusters"`
-	}{schema, orEmpty(plans)}, func() string {
+	}{plans}, func() string {
 		o.Width = 0 // A reviewer needs the whole names.
 		var b strings.Builder
 		for _, p := range plans {

@@ -29,20 +29,14 @@ type Signed struct {
 
 // Signed writes the result of signing a state.
 func (o Output) Signed(s Signed) error {
-	return o.write(struct {
-		Schema string `json:"schema"`
-		Signed
-	}{schema, s}, func() string {
+	return o.write(s, func() string {
 		return fmt.Sprintf("Signed the state of cluster %s in %s.\nIf you use Git, commit the changes in .clusterctl/.\n", s.Cluster, s.Location)
 	})
 }
 
 // Migrated writes the result of a state migration.
 func (o Output) Migrated(m Migrated) error {
-	return o.write(struct {
-		Schema string `json:"schema"`
-		Migrated
-	}{schema, m}, func() string {
+	return o.write(m, func() string {
 		text := fmt.Sprintf("The state of cluster %s is already in %s.\n", m.Cluster, m.To)
 		if m.From != "" {
 			text = fmt.Sprintf("Moved the state of cluster %s from %s to %s.\n", m.Cluster, m.From, m.To) +

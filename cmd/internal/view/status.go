@@ -38,8 +38,8 @@ type Status struct {
 	// ProvenRestore is of the last backup of etcd that a control plane has restored and read; omitted: none was.
 	ProvenRestore *ProvenRestore  `json:"provenRestore,omitempty"`
 	Hosts         []HostStatus    `json:"hosts"`
-	Etcd          []EtcdMember    `json:"etcd"`
-	API           []APIServer     `json:"api"`
+	Etcd          []status.Member `json:"etcd"`
+	API           []status.Server `json:"api"`
 	Problems      remedy.Problems `json:"problems"` // what a person should look at; empty when all is well
 	// Findings has the problems and the warnings with their codes.
 	Findings []Finding `json:"findings"`
@@ -54,19 +54,11 @@ type Status struct {
 	// Standby lists the autoscaled hosts that are not in Hosts, because they are off or are being started or stopped.
 	Standby []status.StandbyHost `json:"standby,omitempty"`
 	// VirtualIP is omitted if the spec has none.
-	VirtualIP *VirtualIP `json:"virtualIP,omitempty"`
+	VirtualIP *status.VirtualIP `json:"virtualIP,omitempty"`
 }
 
 // unknown is the state of something that could not be checked.
 const unknown = "unknown"
-
-// VirtualIP is the API's virtual address.
-type VirtualIP struct {
-	Address string   `json:"address"`
-	Holders []string `json:"holders"` // the reachable hosts that have the address
-	Readyz  string   `json:"readyz"`  // ok, or why not
-	Health  string   `json:"health"`  // healthy, unhealthy or unknown
-}
 
 // ProvenRestore is a backup that a throw-away etcd began with.
 type ProvenRestore struct {
@@ -89,46 +81,14 @@ type HostStatus struct {
 	CertName  string    `json:"certName"`  // the certificate that ends first
 	CertEnd   time.Time `json:"certEnd,omitzero"`
 
-	Components []ComponentVersion `json:"components"`
+	Components []status.Component `json:"components"`
 	Ready      bool               `json:"ready"`
 	Cordoned   bool               `json:"cordoned"`
 }
 
-// ComponentVersion is a program of ours on a host.
-type ComponentVersion struct {
-	Name    string `json:"name"`
-	OnDisk  string `json:"onDisk"`  // versions installed, oldest first
-	Running string `json:"running"` // as v1.37.3, or v1.37.3 as v1.36 where it emulates
-	Wanted  string `json:"wanted"`  // the same, by the release of the spec's version
-}
-
-// EtcdMember is one etcd member.
-type EtcdMember struct {
-	Name      string   `json:"name"`
-	Leader    bool     `json:"leader"`
-	RaftIndex uint64   `json:"raftIndex"`
-	DBSize    int64    `json:"dbSize"` // bytes
-	Quota     int64    `json:"quota"`  // bytes
-	Healthy   bool     `json:"healthy"`
-	Version   string   `json:"version"`
-	Alarms    []string `json:"alarms"`
-	Health    string   `json:"health"` // healthy, unhealthy or unknown
-}
-
-// APIServer is one API server.
-type APIServer struct {
-	Host   string `json:"host"`
-	Readyz string `json:"readyz"` // ok, or what /readyz or the connection said
-	Health string `json:"health"` // healthy, unhealthy or unknown
-}
-
 // Status writes s: tables, or the fields of [Status].
 func (o Output) Status(s Status) error {
-	answer := struct {
-		Schema string `json:"schema"`
-		Status
-	}{schema, s.complete()}
-	return o.write(answer, func() string { return o.statusText(s) })
+	return o.write(s, func() string { return o.statusText(s) })
 }
 
 // unattended says how long a cluster can be left alone.
@@ -138,23 +98,6 @@ func unattended(until time.Time) string {
 	}
 	return fmt.Sprintf("Certificates renew automatically until %s. Run \"up\" before then.\n", until.UTC().Format(time.DateOnly))
 }
-
-// complete replaces lists that are nil, for JSON, and makes times UTC.
-func (s Status) complete() Status {
-	s.At, s.Verified, s.UnattendedUntil = s.At.UTC(), s.Verified.UTC(), s.UnattendedUntil.UTC()
-	s.Hosts, s.Etcd, s.API, s.Problems = orEmptyCopy(s.Hosts), orEmptyCopy(s.Etcd), orEmpty(s.API), orEmpty(s.Problems)
-	s.Findings = orEmpty(s.Findings)
-	for i := range s.Hosts {
-		s.Hosts[i].CertEnd = s.Hosts[i].CertEnd.UTC()
-		s.Hosts[i].Components = orEmpty(s.Hosts[i].Components)
-	}
-	for i := range s.Etcd {
-		s.Etcd[i].Alarms = orEmpty(s.Etcd[i].Alarms)
-	}
-	return s
-}
-
-func orEmptyCopy[T any](list []T) []T { return append([]T{}, list...) }
 
 func (o Output) statusText(s Status) string {
 	paint := palette(o.Color)
@@ -297,7 +240,7 @@ func versionCell(onDisk, running string) string {
 	return fmt.Sprintf("%s (runs %s)", dash(onDisk), running)
 }
 
-func (o Output) etcdTable(members []EtcdMember) string {
+func (o Output) etcdTable(members []status.Member) string {
 	if len(members) == 0 {
 		return ""
 	}
@@ -308,7 +251,7 @@ func (o Output) etcdTable(members []EtcdMember) string {
 			role = "leader"
 		}
 		if !m.Healthy {
-			health = cmp.Or(m.Health, "unhealthy")
+			health = cmp.Or(string(m.Health), "unhealthy")
 		}
 		if !m.Healthy && m.RaftIndex == 0 { // the member's status is unknown
 			rows = append(rows, []string{m.Name, health, "-", "-", "-", "-", "-"})
@@ -329,7 +272,7 @@ func databaseCell(used, quota int64) string {
 	return fmt.Sprintf("%s (%d%% of %s)", humanSize(used), int64(float64(used)/float64(quota)*100), humanSize(quota))
 }
 
-func (o Output) apiTable(servers []APIServer) string {
+func (o Output) apiTable(servers []status.Server) string {
 	if len(servers) == 0 {
 		return ""
 	}
@@ -340,14 +283,14 @@ func (o Output) apiTable(servers []APIServer) string {
 	return o.table([]string{"API SERVER", "READYZ"}, rows)
 }
 
-func (o Output) virtualIPTable(v *VirtualIP) string {
+func (o Output) virtualIPTable(v *status.VirtualIP) string {
 	if v == nil {
 		return ""
 	}
 	return o.table([]string{"VIRTUAL IP", "HOLDER", "READYZ"}, [][]string{{v.Address, dash(strings.Join(v.Holders, ", ")), readyzCell(v.Readyz, v.Health)}})
 }
 
-func readyzCell(readyz, health string) string {
+func readyzCell(readyz string, health status.Health) string {
 	if health == unknown {
 		return unknown + " (" + readyz + ")"
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/phases/clients/etcdapi"
+	"clusterctl/phases/diagnostics/status"
 	"clusterctl/provision/remedy"
 )
 
@@ -20,16 +22,16 @@ func exampleStatus() Status {
 		ProvenRestore:     &ProvenRestore{"cp-2", at.Add(-6 * time.Hour), 41, 12345},
 		UnattendedUntil:   at.Add(540 * 24 * time.Hour), Rotations: []string{"service-account"},
 		Hosts: []HostStatus{
-			{"cp-1", "control-plane", "10.89.0.2", "yes", "Ready", "ok", "v1.37.4", "v1.37.4", "apiserver", at.Add(364*24*time.Hour + time.Hour), []ComponentVersion{{"etcd", "v3.7.5", "v3.7.5", "v3.7.5"}}, true, false},
-			{"cp-2", "control-plane", "10.89.0.3", "yes", "NotReady", "2 faults", "v1.37.4", "v1.36.4", "etcd-peer", at.Add(-30 * time.Hour), []ComponentVersion{{"kubelet", "v1.36.4, v1.37.4", "v1.36.4", "v1.37.4"}}, false, false},
+			{"cp-1", "control-plane", "10.89.0.2", "yes", "Ready", "ok", "v1.37.4", "v1.37.4", "apiserver", at.Add(364*24*time.Hour + time.Hour), []status.Component{{Name: "etcd", OnDisk: "v3.7.5", Running: "v3.7.5", Wanted: "v3.7.5"}}, true, false},
+			{"cp-2", "control-plane", "10.89.0.3", "yes", "NotReady", "2 faults", "v1.37.4", "v1.36.4", "etcd-peer", at.Add(-30 * time.Hour), []status.Component{{Name: "kubelet", OnDisk: "v1.36.4, v1.37.4", Running: "v1.36.4", Wanted: "v1.37.4"}}, false, false},
 			{"worker-1", "worker", "worker-1.some.long.domain.example.org", "dial tcp 10.89.0.4:22: connect: connection refused", "", "", "", "", "", time.Time{}, nil, false, false},
 		},
-		Etcd: []EtcdMember{
-			{"cp-1", true, 184467, 1610612736, 8 << 30, true, "3.6.5", nil, "healthy"},
-			{"cp-2", false, 184460, 20 << 20, 8 << 30, false, "", []string{"NOSPACE"}, "unhealthy"},
+		Etcd: []status.Member{
+			{Name: "cp-1", Leader: true, RaftIndex: 184467, DBSize: 1610612736, Quota: 8 << 30, Healthy: true, Version: "3.6.5", Alarms: nil, Health: "healthy"},
+			{Name: "cp-2", Leader: false, RaftIndex: 184460, DBSize: 20 << 20, Quota: 8 << 30, Healthy: false, Version: "", Alarms: []string{"NOSPACE"}, Health: "unhealthy"},
 		},
-		API:       []APIServer{{"cp-1", "ok", "healthy"}, {"cp-2", "etcd failed: reason withheld", "unhealthy"}},
-		VirtualIP: &VirtualIP{"10.89.0.100", []string{"cp-1"}, "ok", "healthy"},
+		API:       []status.Server{{Host: "cp-1", Readyz: "ok", Health: "healthy"}, {Host: "cp-2", Readyz: "etcd failed: reason withheld", Health: "unhealthy"}},
+		VirtualIP: &status.VirtualIP{Address: "10.89.0.100", Holders: []string{"cp-1"}, Readyz: "ok", Health: "healthy"},
 		Problems:  remedy.Notes("cp-2: the certificate etcd-peer ended 30 h ago; run \"clusterctl certs rotate\"", "worker-1 cannot be reached"),
 	}
 }
@@ -54,7 +56,7 @@ func TestUnfinishedRotationShowsItsCommands(t *testing.T) {
 }
 
 func TestSilentEtcdMemberShowsNoValues(t *testing.T) {
-	table := Output{}.etcdTable([]EtcdMember{{Name: "cp-1", Quota: 8 << 30}})
+	table := Output{}.etcdTable([]status.Member{{Name: "cp-1", Quota: 8 << 30}})
 	if got, want := strings.Join(strings.Fields(table), " "), "cp-1 unhealthy - - - - -"; !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want the row %q", got, want)
 	}
@@ -80,8 +82,8 @@ func TestAnUpgradedHostShowsOnlyItsVersion(t *testing.T) {
 func TestUncheckedComponentsAreShownAsUnknown(t *testing.T) {
 	s := Status{
 		Hosts: []HostStatus{{Name: "cp-1", Reachable: "no", Node: unknown}},
-		Etcd:  []EtcdMember{{Name: "cp-1", Health: unknown}},
-		API:   []APIServer{{Host: "cp-1", Readyz: "host cannot be reached", Health: unknown}},
+		Etcd:  []status.Member{{Name: "cp-1", Health: unknown}},
+		API:   []status.Server{{Host: "cp-1", Readyz: "host cannot be reached", Health: unknown}},
 	}
 	text := strings.Join(strings.Fields(Output{}.statusText(s)), " ")
 	for _, want := range []string{"cp-1 unknown - - - - -", "cp-1 unknown (host cannot be reached)"} {
@@ -95,7 +97,7 @@ func TestUncheckedComponentsAreShownAsUnknown(t *testing.T) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 	var metrics strings.Builder
-	err = EtcdStatus{Cluster: "dev", Members: []EtcdHealth{{Name: "cp-1", Role: "unreachable"}}}.gauges().write(Output{W: &metrics})
+	err = EtcdStatus{Cluster: "dev", Members: []etcdapi.Health{{Name: "cp-1", Role: "unreachable"}}}.gauges().write(Output{W: &metrics})
 	if got := metrics.String(); err != nil || !strings.Contains(got, `clusterctl_etcd_member_checked{cluster="dev",member="cp-1"} 0`) || strings.Contains(got, "member_leads") {
 		t.Errorf("metrics: %s, %v", got, err)
 	}

@@ -12,11 +12,7 @@ type SupportBundle struct {
 
 // SupportBundle writes where the archive is and what it lacks.
 func (o Output) SupportBundle(b SupportBundle) error {
-	b.Missing = orEmpty(b.Missing)
-	return o.write(struct {
-		Schema string `json:"schema"`
-		SupportBundle
-	}{schema, b}, func() string {
+	return o.write(b, func() string {
 		text := ""
 		for _, missing := range b.Missing {
 			text += o.paragraph("Not collected: ", headline(missing))

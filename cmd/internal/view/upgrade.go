@@ -5,55 +5,32 @@ import (
 	"strings"
 
 	"clusterctl/phases/backup/rehearsal"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/model/upgrade"
 	"clusterctl/provision/remedy"
 )
 
 // Upgrade is the way of a cluster to another version: what upgrade plan shows.
 type Upgrade struct {
-	Cluster    string            `json:"cluster"`
-	Versions   []string          `json:"versions"`         // of Kubernetes on the way, the wanted one last; empty when all runs as wanted
-	Former     string            `json:"former,omitempty"` // version that the control plane keeps emulating
-	Components []ComponentChange `json:"components"`       // in the order in which they move
-	Stages     []Stage           `json:"stages"`           // what is restarted, in order
-	Disruption []string          `json:"disruption"`       // what users of the cluster may notice
+	Cluster    string           `json:"cluster"`
+	Versions   []string         `json:"versions"`         // of Kubernetes on the way, the wanted one last; empty when all runs as wanted
+	Former     string           `json:"former,omitempty"` // version that the control plane keeps emulating
+	Components []upgrade.Change `json:"components"`       // in the order in which they move
+	Stages     []engine.Stage   `json:"stages"`           // what is restarted, in order
+	Disruption []string         `json:"disruption"`       // what users of the cluster may notice
 
 	Findings  []Finding         `json:"findings,omitempty"` // text shows them separately
 	Rehearsal *rehearsal.Report `json:"rehearsal,omitempty"`
 	Errors    []string          `json:"-"` // for Markdown, whose readers do not see standard error
 }
 
-// ComponentChange is one component's way.
-type ComponentChange struct {
-	Component string   `json:"component"`
-	Running   []string `json:"running"` // versions that run now, oldest first; v1.37.3 as v1.36 emulates
-	Wanted    string   `json:"wanted"`
-}
-
-// Stage is restarts of the same units on several hosts.
-type Stage struct {
-	Phase   string     `json:"phase"`
-	Units   []string   `json:"units"`
-	Batches [][]string `json:"batches"` // hosts that are restarted at the same time, one batch after the other
-	Drained bool       `json:"drained"` // pods are drained before
-}
-
 // Upgrade writes u.
 func (o Output) Upgrade(u Upgrade) error {
 	o, u = filterValues(o, u)
-	u.Versions, u.Components, u.Stages, u.Disruption = orEmpty(u.Versions), orEmpty(u.Components), orEmpty(u.Stages), orEmpty(u.Disruption)
 	if o.Format == Markdown {
 		return o.print(upgradeMarkdown(u))
 	}
-	if u.Rehearsal != nil {
-		r := *u.Rehearsal
-		r.Findings, r.Existing = orEmpty(r.Findings), orEmpty(r.Existing)
-		u.Rehearsal = &r
-	}
-	answer := struct {
-		Schema string `json:"schema"`
-		Upgrade
-	}{schema, u}
-	return o.write(answer, func() string { return o.upgradeText(u) + o.rehearsalText(u.Rehearsal) })
+	return o.write(u, func() string { return o.upgradeText(u) + o.rehearsalText(u.Rehearsal) })
 }
 
 func (o Output) upgradeText(u Upgrade) string {
@@ -70,13 +47,13 @@ func (o Output) upgradeText(u Upgrade) string {
 	b.WriteString("\n")
 	var rows [][]string
 	for _, c := range u.Components {
-		rows = append(rows, []string{c.Component, strings.Join(c.Running, ", "), c.Wanted})
+		rows = append(rows, []string{c.Component, strings.Join(c.From, ", "), c.To})
 	}
 	b.WriteString(o.table([]string{"COMPONENT", "RUNNING", "DESIRED"}, rows))
 	b.WriteString("\n" + paint.bold("ORDER") + "\n")
 	b.WriteString("  1. backup: a verified snapshot of etcd\n  2. bundle: upload the new binaries alongside the current ones\n")
 	for i, s := range u.Stages {
-		fmt.Fprintf(&b, "  %d. %s\n", i+3, oneLine(s.text()))
+		fmt.Fprintf(&b, "  %d. %s\n", i+3, oneLine(stageText(s)))
 	}
 	b.WriteString("\n" + paint.bold("DISRUPTION") + "\n")
 	for _, line := range u.Disruption {
@@ -85,14 +62,14 @@ func (o Output) upgradeText(u Upgrade) string {
 	return b.String()
 }
 
-// text is a stage on one line: etcd: restart etcd on cp-1, then cp-3.
-func (s Stage) text() string {
+// stageText is a stage on one line: etcd: restart etcd on cp-1, then cp-3.
+func stageText(s engine.Stage) string {
 	var batches []string
 	for _, hosts := range s.Batches {
 		batches = append(batches, strings.Join(hosts, " and "))
 	}
 	text := fmt.Sprintf("%s: restart %s on %s", s.Phase, strings.Join(s.Units, " and "), strings.Join(batches, ", then "))
-	if s.Drained {
+	if s.Drains {
 		text += " (each node is drained first)"
 	}
 	return text
@@ -108,11 +85,7 @@ type Paused struct {
 
 // Paused writes the end of a part of an upgrade and what to do next.
 func (o Output) Paused(p Paused) error {
-	answer := struct {
-		Schema string `json:"schema"`
-		Paused
-	}{schema, p}
-	return o.write(answer, func() string {
+	return o.write(p, func() string {
 		args := []string{p.Spec}
 		if p.To != "" {
 			args = append(args, "--to", p.To)
@@ -139,12 +112,7 @@ type ArtifactChange struct {
 
 // BundleDiff writes d.
 func (o Output) BundleDiff(d BundleDiff) error {
-	d.Artifacts = orEmpty(d.Artifacts)
-	answer := struct {
-		Schema string `json:"schema"`
-		BundleDiff
-	}{schema, d}
-	return o.write(answer, func() string {
+	return o.write(d, func() string {
 		if len(d.Artifacts) == 0 {
 			return fmt.Sprintf("%s and %s hold the same files.\n", d.From, d.To)
 		}

@@ -3,14 +3,17 @@ package view
 import (
 	"strings"
 	"testing"
+
+	"clusterctl/phases/engine"
+	"clusterctl/phases/model/upgrade"
 )
 
 func TestUpgradeAsText(t *testing.T) {
 	var b strings.Builder
 	err := NewOutput(&b, Text).Upgrade(Upgrade{
 		Cluster: "dev", Versions: []string{"v1.37.4"},
-		Components: []ComponentChange{{"etcd", []string{"v3.6.18", "v3.7.5"}, "v3.7.5"}},
-		Stages:     []Stage{{"etcd", []string{"etcd"}, [][]string{{"cp-1"}, {"cp-3"}}, false}, {"nodes", []string{"kubelet", "kube-proxy"}, [][]string{{"w-1", "w-2"}}, true}},
+		Components: []upgrade.Change{{Component: "etcd", From: []string{"v3.6.18", "v3.7.5"}, To: "v3.7.5"}},
+		Stages:     []engine.Stage{{Phase: "etcd", Units: []string{"etcd"}, Batches: [][]string{{"cp-1"}, {"cp-3"}}, Drains: false}, {Phase: "nodes", Units: []string{"kubelet", "kube-proxy"}, Batches: [][]string{{"w-1", "w-2"}}, Drains: true}},
 		Disruption: []string{"pods of w-1 and w-2 are moved"},
 	})
 	want := `Cluster dev: upgrade to Kubernetes v1.37.4

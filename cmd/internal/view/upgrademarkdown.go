@@ -17,10 +17,10 @@ func upgradeMarkdown(u Upgrade) string {
 	}
 	var versions, order []string
 	for _, c := range u.Components {
-		versions = append(versions, fmt.Sprintf("%s: %s to %s", c.Component, strings.Join(c.Running, ", "), c.Wanted))
+		versions = append(versions, fmt.Sprintf("%s: %s to %s", c.Component, strings.Join(c.From, ", "), c.To))
 	}
 	for _, s := range u.Stages {
-		order = append(order, s.text())
+		order = append(order, stageText(s))
 	}
 	sections := slices.Concat([]listSection{{"Errors", u.Errors}}, rehearsalSections(u.Rehearsal), []listSection{{"Components", versions}, {"Order", order}, {"Disruption", u.Disruption}})
 	sections = slices.DeleteFunc(sections, func(s listSection) bool { return len(s.items) == 0 })

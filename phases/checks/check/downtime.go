@@ -64,13 +64,18 @@ func fates(in Input) (func(*corev1.Pod) disruption.Fate, map[string]bool) {
 
 // Outage is a workload that has no ready replica while a node is drained or rebooted.
 type Outage struct {
-	Kind, Namespace, Name string
-	Node, Reason          string
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Node      string `json:"node"`
+	Reason    string `json:"reason"`
 }
 
 // SatisfiedBudget is a PodDisruptionBudget that allows the drain of a node only because an extra replica starts first.
 type SatisfiedBudget struct {
-	Namespace, Name, Node string
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Node      string `json:"node"`
 }
 
 // Workloads is what a run means for the workloads.

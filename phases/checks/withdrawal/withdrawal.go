@@ -20,12 +20,12 @@ import (
 
 // Withdrawal is a name, label, class, audience, range or permission that will no longer work.
 type Withdrawal struct {
-	What   string
-	Users  []string     // that the API shows
-	Unseen string       // the kind of users that it cannot show; may be empty
-	Remedy remedy.Steps // how to keep it; may be empty
+	What   string       `json:"what"`
+	Users  []string     `json:"users"`                 // that the API shows
+	Unseen string       `json:"unseenUsers,omitempty"` // the kind of users that it cannot show
+	Remedy remedy.Steps `json:"remedy,omitempty"`      // how to keep it
 	// APIName is set if What is a name or address of the API, whose clients are cut off.
-	APIName string
+	APIName string `json:"-"`
 }
 
 // Input is a plan, and the means to look for users.

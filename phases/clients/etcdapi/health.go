@@ -15,20 +15,21 @@ import (
 
 // Health is how one member is, in detail.
 type Health struct {
-	Name           string
-	Role           string // Leader, Follower, Learner, Leaderless or Unreachable; of the last nothing else is known
-	Version        string
-	Term, Index    uint64   // of raft
-	Revision       int64    // of the data
-	Behind         uint64   // entries of the log that another member has applied and this one has not
-	Bytes          int64    // of the database file
-	BytesInUse     int64    // of these, that hold data
-	Quota          int64    // that Bytes may reach
-	Alarms         []string // as etcd words them
-	SyncSeconds    float64  // 99th percentile of writes of the log to the disk, since the member started
-	CommitSeconds  float64  // likewise of the database
-	LeaderChanges  int      // that the member saw since it started
-	UnreachedPeers []string // names
+	Name           string   `json:"name"`
+	Role           string   `json:"role"` // Leader, Follower, Learner, Leaderless or Unreachable; of the last nothing else is known
+	Version        string   `json:"version,omitempty"`
+	Term           uint64   `json:"term,omitempty"`       // of raft
+	Index          uint64   `json:"index,omitempty"`      // of raft
+	Revision       int64    `json:"revision,omitempty"`   // of the data
+	Behind         uint64   `json:"behind"`               // entries of the log that another member has applied and this one has not
+	Bytes          int64    `json:"bytes,omitempty"`      // of the database file
+	BytesInUse     int64    `json:"bytesInUse,omitempty"` // of these, that hold data
+	Quota          int64    `json:"quota,omitempty"`      // that Bytes may reach
+	Alarms         []string `json:"alarms"`               // as etcd words them
+	SyncSeconds    float64  `json:"syncSeconds"`          // p99 WAL fsync latency since the member started
+	CommitSeconds  float64  `json:"commitSeconds"`        // p99 backend commit latency since the member started
+	LeaderChanges  int      `json:"leaderChanges"`        // that the member saw since it started
+	UnreachedPeers []string `json:"unreachedPeers"`       // names
 }
 
 // What a member can be.

@@ -41,28 +41,25 @@ type Report struct {
 
 // Certificate is one that a program or a person has.
 type Certificate struct {
-	Host string // empty: this machine
-	Name string // in the table of package pki
-	Path string
-	File *Seen // nil: it is missing or damaged
-
-	// UsedAt is the address where the program shows the certificate that it took; empty where it listens nowhere. Used is
-	// nil when nothing was seen there.
-	UsedAt string
-	Used   *Seen
+	Host   string `json:"host"` // empty for this machine
+	Name   string `json:"name"` // in the table of package pki
+	Path   string `json:"path"`
+	File   *Seen  `json:"file,omitempty"`   // nil if it is missing or damaged
+	UsedAt string `json:"usedAt,omitempty"` // the address or file that shows the certificate in use
+	Used   *Seen  `json:"used,omitempty"`   // nil if none was seen there
 }
 
 // Seen is a certificate that was seen.
 type Seen struct {
-	Serial string    // lower-case hex
-	End    time.Time // of the chain: where the authority ends before the certificate, its end
+	Serial string    `json:"serial"` // lower-case hex
+	End    time.Time `json:"end"`    // the CA's expiry, if that is earlier
 }
 
 // Common is a file that must be the same on several hosts.
 type Common struct {
-	Path   string
-	SHA256 string   // of its content, lower-case hex
-	Hosts  []string // that have this content
+	Path   string   `json:"path"`
+	SHA256 string   `json:"sha256"` // of its content, lower-case hex
+	Hosts  []string `json:"hosts"`  // that have this content
 }
 
 // Problem says that certificates are not as they should be.

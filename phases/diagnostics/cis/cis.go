@@ -27,10 +27,11 @@ const (
 
 // Item is one recommendation, and how the cluster stands to it.
 type Item struct {
-	Number, Text string
-	Result       Result
-	Evidence     string       // what was found; empty where there is nothing to say
-	Remedy       remedy.Steps // what to do about it; empty where the item passes or does not apply
+	Number   string       `json:"number"`
+	Text     string       `json:"text"`
+	Result   Result       `json:"result"`
+	Evidence string       `json:"evidence,omitempty"` // what was found, or why the item does not apply
+	Remedy   remedy.Steps `json:"remedy,omitempty"`   // empty if the item passes or does not apply
 }
 
 // rule is one recommendation. Exactly one of the functions, or a reason, is set. A function returns what is wrong, and

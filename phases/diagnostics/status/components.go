@@ -12,10 +12,10 @@ import (
 
 // Component is a program of ours that runs on a host.
 type Component struct {
-	Name    string // of its unit
-	OnDisk  string // versions installed, oldest first
-	Running string // as release.As writes it
-	Wanted  string // the same, in the spec's release
+	Name    string `json:"name"`    // of its unit
+	OnDisk  string `json:"onDisk"`  // versions installed, oldest first
+	Running string `json:"running"` // as release.As writes it
+	Wanted  string `json:"wanted"`  // the same, in the spec's release
 }
 
 // readComponents compares what runs with what is wanted, which depends on what runs everywhere: a

@@ -101,23 +101,24 @@ func LayerOf(unit string) finding.Layer {
 
 // Member is one etcd member.
 type Member struct {
-	Name      string
-	Leader    bool
-	RaftIndex uint64
-	DBSize    int64 // bytes
-	Quota     int64 // bytes; 0: that of an external etcd, which nobody here knows
-	Healthy   bool
-	Version   string
-	Alarms    []string
-	Health    Health
+	Name      string   `json:"name"`
+	Leader    bool     `json:"leader"`
+	RaftIndex uint64   `json:"raftIndex"`
+	DBSize    int64    `json:"dbSize"` // bytes
+	Quota     int64    `json:"quota"`  // bytes; 0 for an external etcd
+	Healthy   bool     `json:"healthy"`
+	Version   string   `json:"version"`
+	Alarms    []string `json:"alarms"`
+	Health    Health   `json:"health"`
 
 	knowsLeader, leaderless, stopped bool
 }
 
 // Server is one API server.
 type Server struct {
-	Host, Readyz string
-	Health       Health
+	Host   string `json:"host"`
+	Readyz string `json:"readyz"` // ok, or why not
+	Health Health `json:"health"`
 }
 
 // Problem says that a status shows something that is not as it should be.

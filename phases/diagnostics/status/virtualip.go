@@ -20,10 +20,10 @@ import (
 
 // VirtualIP is the API's virtual address.
 type VirtualIP struct {
-	Address string
-	Holders []string // the reachable hosts that have the address
-	Readyz  string   // ok, or why not
-	Health  Health
+	Address string   `json:"address"`
+	Holders []string `json:"holders"` // the reachable hosts that have the address
+	Readyz  string   `json:"readyz"`  // ok, or why not
+	Health  Health   `json:"health"`
 }
 
 // readVirtualIP probes the address from a control-plane host. It prefers one that does not hold it, to test ARP as well.

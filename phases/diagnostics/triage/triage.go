@@ -82,9 +82,9 @@ const (
 
 // Step is one part of the path.
 type Step struct {
-	Name   string
-	Result Result
-	Seen   string // what was seen, for people: several lines where a container's own are among them
+	Name   string `json:"name"`
+	Result Result `json:"result"`
+	Seen   string `json:"seen"` // a description; has several lines if it quotes a container's log
 }
 
 // The parts of a cluster that a fault may be of.

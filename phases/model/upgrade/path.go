@@ -47,9 +47,9 @@ type Path struct {
 
 // Change is one component's way.
 type Change struct {
-	Component string
-	From      []string // versions that run, oldest first, as release.As writes them
-	To        string
+	Component string   `json:"component"`
+	From      []string `json:"running"` // versions that run, oldest first, as release.As writes them
+	To        string   `json:"wanted"`
 }
 
 // plane are the components that move one minor version at a time; node those that may be older

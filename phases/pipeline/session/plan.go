@@ -72,12 +72,14 @@ type Impact struct {
 
 // Interruption is a component that is restarted or stopped.
 type Interruption struct {
-	Component string
-	Hosts     []string
+	Component string   `json:"component"`
+	Hosts     []string `json:"hosts"`
 }
 
 // Eviction is a workload that loses pods because the labels or taints of their nodes change.
 type Eviction struct {
-	Kind, Namespace, Name string
-	Nodes                 []string
+	Kind      string   `json:"kind"`
+	Namespace string   `json:"namespace"`
+	Name      string   `json:"name"`
+	Nodes     []string `json:"nodes"`
 }

@@ -26,8 +26,9 @@ const (
 
 // Saved is what a member's database had and has.
 type Saved struct {
-	Member        string
-	Before, After int64 // bytes; equal where nothing was to be won
+	Member string `json:"member"`
+	Before int64  `json:"before"` // bytes
+	After  int64  `json:"after"`  // equal to Before if the member was skipped
 }
 
 // Defragment makes etcd's databases as small as their data, one member after the other, the leader last and as a
