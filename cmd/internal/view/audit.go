@@ -2,7 +2,6 @@ package view
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -91,11 +90,7 @@ func (o Output) auditText(a Audit) string {
 
 // AuditTable is the table of several audits.
 func AuditTable() ClusterTable {
-	return ClusterTable{Reads: true, Header: []string{"ADVISORIES"}, Row: func(result json.RawMessage) []string {
-		var report audit.Report
-		if json.Unmarshal(result, &report) != nil {
-			return nil
-		}
+	return ClusterTable{Reads: true, Header: []string{"ADVISORIES"}, Row: decoded(func(report audit.Report) []string {
 		return []string{strconv.Itoa(report.Advisories(audit.Finding.Open))}
-	}}
+	})}
 }

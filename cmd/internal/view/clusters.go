@@ -117,18 +117,25 @@ func outcomeCell(r ClusterResult) string {
 	return fmt.Sprintf("error (%d)", r.ExitCode)
 }
 
-// PlanTable is the table of several plans.
-func PlanTable() ClusterTable {
-	return ClusterTable{Reads: true, Header: []string{"CHANGES"}, Row: func(result json.RawMessage) []string {
-		var p struct{ Summary Summary }
-		if json.Unmarshal(result, &p) != nil {
+// decoded adapts a function of a result to that result's JSON. Invalid JSON gives no cells.
+func decoded[T any](cells func(T) []string) func(json.RawMessage) []string {
+	return func(text json.RawMessage) []string {
+		var result T
+		if json.Unmarshal(text, &result) != nil {
 			return nil
 		}
+		return cells(result)
+	}
+}
+
+// PlanTable is the table of several plans.
+func PlanTable() ClusterTable {
+	return ClusterTable{Reads: true, Header: []string{"CHANGES"}, Row: decoded(func(p struct{ Summary Summary }) []string {
 		if p.Summary.Total == 0 {
 			return []string{"none"}
 		}
 		return []string{p.Summary.text()}
-	}}
+	})}
 }
 
 // mostProblems is how many problems of each cluster follow a table.
@@ -156,9 +163,7 @@ func FindingsTable() ClusterTable {
 	}
 }
 
-func statusProblems(result json.RawMessage) (out []string) {
-	var s Status
-	_ = json.Unmarshal(result, &s) // The row shows that it cannot be read.
+func statusProblems(s Status) (out []string) {
 	if s.Running != nil {
 		out = append(out, "running: "+ActiveRunText(*s.Running))
 	}
@@ -173,11 +178,7 @@ func statusProblems(result json.RawMessage) (out []string) {
 
 // StatusTable is the table of several clusters' status.
 func StatusTable() ClusterTable {
-	return ClusterTable{Reads: true, Header: []string{"KUBERNETES", "HOSTS", "NODES READY", "ETCD", "API", "CERTS UNTIL", "BACKUP AGE", "PROBLEMS"}, Problems: statusProblems, Row: func(result json.RawMessage) []string {
-		var s Status
-		if json.Unmarshal(result, &s) != nil {
-			return nil
-		}
+	return ClusterTable{Reads: true, Header: []string{"KUBERNETES", "HOSTS", "NODES READY", "ETCD", "API", "CERTS UNTIL", "BACKUP AGE", "PROBLEMS"}, Problems: decoded(statusProblems), Row: decoded(func(s Status) []string {
 		certificates, backup := "-", "-"
 		if !s.UnattendedUntil.IsZero() {
 			certificates = s.UnattendedUntil.Format(time.DateOnly)
@@ -193,27 +194,22 @@ func StatusTable() ClusterTable {
 			share(s.API, func(a status.Server) bool { return a.Readyz == "ok" }) + unchecked(s.API, func(a status.Server) string { return string(a.Health) }),
 			certificates, backup, fmt.Sprint(len(s.Problems)),
 		}
-	}}
+	})}
 }
 
 // HistoryTable is the table of several clusters' latest runs.
 func HistoryTable() ClusterTable {
-	return ClusterTable{Reads: true, Header: []string{"LAST RUN", "STARTED", "RESULT"}, Row: func(result json.RawMessage) []string {
-		var h History
-		if json.Unmarshal(result, &h) != nil || len(h.Runs) == 0 {
+	return ClusterTable{Reads: true, Header: []string{"LAST RUN", "STARTED", "RESULT"}, Row: decoded(func(h History) []string {
+		if len(h.Runs) == 0 {
 			return nil
 		}
 		return []string{h.Runs[0].Command, h.Runs[0].Started.Format(time.DateTime), h.Runs[0].Result}
-	}}
+	})}
 }
 
 // BackupsTable is the table of several clusters' backups.
 func BackupsTable() ClusterTable {
-	return ClusterTable{Reads: true, Header: []string{"BACKUPS", "NEWEST"}, Row: func(result json.RawMessage) []string {
-		var b Backups
-		if json.Unmarshal(result, &b) != nil {
-			return nil
-		}
+	return ClusterTable{Reads: true, Header: []string{"BACKUPS", "NEWEST"}, Row: decoded(func(b Backups) []string {
 		row := []string{fmt.Sprint(len(b.Backups))}
 		if len(b.Backups) > 0 {
 			if newest := slices.MaxFunc(b.Backups, func(a, b Backup) int { return a.Taken.Compare(b.Taken) }); !newest.Taken.IsZero() {
@@ -221,7 +217,7 @@ func BackupsTable() ClusterTable {
 			}
 		}
 		return row
-	}}
+	})}
 }
 
 // share is how many of all are good: 2/3.
