@@ -37,7 +37,7 @@ func TestNamedFilesAreCheckedBeforeTheyAreParsed(t *testing.T) {
 		"bomb": "bomb:2: YAML aliases (*name) expand to too much data", "no-mark": "; save the file as UTF-8 text",
 	} {
 		text, asValues := spec.ReadText(path)
-		asValues = errors.Join(asValues, spec.CheckAliases(path, text))
+		asValues = errors.Join(asValues, spec.FileLimits().Add(path, text))
 		_, asSpec := spec.Load(path)
 		if !strings.Contains(fmt.Sprint(asValues), want) || !strings.Contains(fmt.Sprint(asSpec), want) {
 			t.Errorf("%s: got %v and %v, want %s", path, asValues, asSpec, want)
@@ -48,7 +48,18 @@ func TestNamedFilesAreCheckedBeforeTheyAreParsed(t *testing.T) {
 func nestedLists(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 
 func TestNestingAtTheLimitIsAccepted(t *testing.T) {
-	succeed(t, spec.CheckAliases("values", []byte(nestedLists(500))))
+	succeed(t, spec.FileLimits().Add("values", []byte(nestedLists(500))))
+}
+
+func TestValuesAreLimitedAcrossDocuments(t *testing.T) {
+	text := "---\na: |\n  " + strings.Repeat(",", 1<<20) + "\n"
+	succeed(t, spec.KustomizationLimits().Add("text", []byte(strings.Repeat(text, 8))))
+	list := func(length int) string { return "---\n[" + strings.Repeat("1,", length) + "]\n" }
+	for name, text := range map[string]string{"two documents": list(250_000) + list(250_000), "one too large to parse": list(30_000_000)} {
+		if err := spec.KustomizationLimits().Add(name, []byte(text)); !strings.Contains(fmt.Sprint(err), "too many values") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
 }
 
 func TestKeysOfAMappingAreLimitedOnlyInASpec(t *testing.T) {
@@ -63,7 +74,7 @@ func TestKeysOfAMappingAreLimitedOnlyInASpec(t *testing.T) {
 	if got := fmt.Sprint(spec.ParseYAML([]byte(text.String())).Problems); !strings.Contains(got, "more than 10000 keys; if these are chart values, move them to a values file") {
 		t.Errorf("above the limit: %s", got)
 	}
-	succeed(t, spec.CheckAliases("values", []byte(text.String())))
+	succeed(t, spec.FileLimits().Add("values", []byte(text.String())))
 }
 
 func TestAnErrorListsTheFirstHundredProblems(t *testing.T) {

@@ -114,15 +114,18 @@ type Syntax struct {
 }
 
 // ParseYAML parses text that DecodeText accepts.
-func ParseYAML(text []byte) Syntax {
-	roots, err := parseAll(text)
-	if problems := checkAliases(roots, maxSpecKeys); problems != nil {
-		return Syntax{Problems: problems}
+func ParseYAML(text []byte) (out Syntax) {
+	shape := newShapeCheck(maxSpecKeys)
+	for root, err := range yamlDocuments(text) {
+		if err != nil {
+			return Syntax{out.Roots, []Problem{syntaxProblem(err, text)}}
+		}
+		if shape.measure(root, 1); shape.problems != nil {
+			return Syntax{Problems: shape.problems}
+		}
+		out.Roots = append(out.Roots, root)
 	}
-	if err != nil {
-		return Syntax{roots, []Problem{syntaxProblem(err, text)}}
-	}
-	return Syntax{Roots: roots}
+	return out
 }
 
 // document returns the root of the first document, or nil. Further documents must be empty, as after a trailing separator.

@@ -55,7 +55,7 @@ type kustomized struct {
 }
 
 func kustomize(dir string, served servedFiles) (out kustomized, err error) {
-	files := &disk{FileSystem: filesys.MakeFsInMemory(), served: served}
+	files := &disk{FileSystem: filesys.MakeFsInMemory(), served: served, limits: spec.KustomizationLimits()}
 	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(files, dir)
 	switch {
 	case files.refused != nil:
@@ -84,7 +84,7 @@ type disk struct {
 	served             servedFiles
 	notLocal           string // the kustomization and its missing source
 	refused            error  // of a file that exceeds a limit; kustomize does not pass on all errors
-	limits             spec.KustomizeLimits
+	limits             *spec.YAMLLimits
 }
 
 func (d *disk) Exists(path string) bool {

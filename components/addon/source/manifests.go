@@ -74,9 +74,9 @@ func (r Reader) manifests(path string) ([]object, error) {
 	return out, nil
 }
 
-// parseFile is documents with the limits on YAML aliases.
+// parseFile is documents with the limits on YAML files.
 func parseFile(name string, text []byte) ([]object, error) {
-	if err := spec.CheckAliases(name, text); err != nil {
+	if err := spec.FileLimits().Add(name, text); err != nil {
 		return nil, err
 	}
 	return documents(name, text)

@@ -202,6 +202,22 @@ func TestKustomizationsAreLimited(t *testing.T) {
 	}
 }
 
+func TestPunctuationInTextCountsAsNoValues(t *testing.T) {
+	csv := strings.Repeat("1,2,3,4\n", 100_000)
+	configMap := func(name string) string {
+		return "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + "}\ndata:\n  a.csv: |\n    " + strings.ReplaceAll(csv, "\n", "\n    ") + "\n"
+	}
+	for name, files := range map[string]map[string]string{
+		"resources": {"kustomization.yaml": "resources: [a.yaml]\n", "a.yaml": configMap("a") + configMap("b")},
+		"generated": {"kustomization.yaml": "configMapGenerator: [{name: a, files: [a.csv]}, {name: b, files: [b.csv]}]\n", "a.csv": csv, "b.csv": csv},
+	} {
+		objects, err := source.Reader{Dir: folder(t, files)}.Manifests(spec.Manifests{Path: ".", Namespace: "default"})
+		if err != nil || len(objects) != 2 {
+			t.Errorf("%s: got %d objects, error %v", name, len(objects), err)
+		}
+	}
+}
+
 func TestKustomizationNamesOnlyTheFileThatItCannotRead(t *testing.T) {
 	dir := folder(t, map[string]string{"kustomization.yaml": "resources: [a.yaml]\n", "a.yaml": ""})
 	if err := os.Truncate(filepath.Join(dir, "a.yaml"), 1<<30); err != nil {

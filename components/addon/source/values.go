@@ -62,7 +62,7 @@ func (r Reader) values(c spec.Chart) (map[string]any, error) {
 }
 
 func parseValues(file resource.ChartFile) (map[string]any, error) {
-	if err := spec.CheckAliases(file.Name, file.Data); err != nil {
+	if err := spec.FileLimits().Add(file.Name, file.Data); err != nil {
 		return nil, err
 	}
 	values, err := loader.LoadValues(bytes.NewReader(file.Data))
