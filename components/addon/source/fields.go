@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"maps"
@@ -97,30 +98,20 @@ func typeError(path string, wrong *json.UnmarshalTypeError) error {
 
 // pathAt returns the path of the JSON value whose first token ends at offset.
 func pathAt(text []byte, offset int64) string {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	var search func(path string) (string, bool)
-	search = func(path string) (string, bool) {
-		token, err := decoder.Token()
-		if err != nil || decoder.InputOffset() >= offset {
-			return path, true
+	decoder := jsontext.NewDecoder(bytes.NewReader(text), jsontext.AllowDuplicateNames(true))
+	for decoder.InputOffset() < offset {
+		if _, err := decoder.ReadToken(); err != nil {
+			break
 		}
-		if _, nested := token.(json.Delim); !nested {
-			return "", false
-		}
-		for i := 0; decoder.More(); i++ {
-			step := fmt.Sprintf("[%d]", i)
-			if token == json.Delim('{') {
-				key, _ := decoder.Token() // the next call reports an error again
-				step = fmt.Sprintf(".%s", key)
-			}
-			if found, ok := search(path + step); ok {
-				return found, true
-			}
-		}
-		_, _ = decoder.Token() // the closing bracket
-		return "", false
 	}
-	path, _ := search("")
+	path := ""
+	for level, name := range slices.Collect(decoder.StackPointer().Tokens()) {
+		if kind, _ := decoder.StackIndex(level + 1); kind == '[' {
+			path += "[" + name + "]"
+		} else {
+			path += "." + name
+		}
+	}
 	return strings.TrimPrefix(path, ".")
 }
 

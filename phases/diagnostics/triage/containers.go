@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
+	"clusterctl/phases/clients/kube"
 	"clusterctl/provision/remedy"
 )
 
@@ -34,16 +35,10 @@ func (p *path) running(ctx context.Context) (string, error) {
 // alive: the pod's node says how it is. What the API says of its containers is old else.
 func (p *path) alive(pod corev1.Pod) error {
 	i := slices.IndexFunc(p.all.Nodes, func(n corev1.Node) bool { return n.Name == pod.Spec.NodeName })
-	if i >= 0 && nodeReady(p.all.Nodes[i]) {
+	if i >= 0 && kube.NodeReady(&p.all.Nodes[i]) == nil {
 		return nil
 	}
 	return faultf(kubelet, p.doctor(), "pod %s is on node %s, which is not ready", pod.Name, pod.Spec.NodeName)
-}
-
-func nodeReady(n corev1.Node) bool {
-	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 func (p *path) containers(ctx context.Context, pod corev1.Pod) error {

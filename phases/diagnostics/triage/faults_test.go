@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/component-helpers/storage/volume"
 	"k8s.io/utils/ptr"
 )
 
@@ -64,7 +65,7 @@ func TestClaimsWithoutAVolumeAreNamedWithWhatTheyWaitFor(t *testing.T) {
 		"provisioner": {
 			broken: func(s *shop) {
 				s.claims(ptr.To("fast"),
-					storagev1.VolumeBindingWaitForFirstConsumer).Annotations = map[string]string{selectedNode: "worker-1"}
+					storagev1.VolumeBindingWaitForFirstConsumer).Annotations = map[string]string{volume.AnnSelectedNode: "worker-1"}
 				s.warns("PersistentVolumeClaim", "data", "ProvisioningFailed",
 					`failed to provision volume with StorageClass "fast": disk quota exceeded`)
 			},

@@ -191,12 +191,7 @@ func active(p corev1.Pod) bool {
 // selects reports whether a Service is for pods with these labels. One without a selector is for none: somebody writes
 // its endpoints.
 func selects(s corev1.Service, of map[string]string) bool {
-	for key, value := range s.Spec.Selector {
-		if had, ok := of[key]; !ok || had != value {
-			return false
-		}
-	}
-	return len(s.Spec.Selector) > 0
+	return len(s.Spec.Selector) > 0 && labels.ValidatedSetSelector(s.Spec.Selector).Matches(labels.Set(of))
 }
 
 // names returns the names of the objects of a kind.

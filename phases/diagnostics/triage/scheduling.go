@@ -13,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	resourcehelper "k8s.io/component-helpers/resource"
+	"k8s.io/component-helpers/storage/volume"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 
@@ -100,12 +102,9 @@ func (o Objects) classless(c corev1.PersistentVolumeClaim) string {
 	return ""
 }
 
-// selectedNode is on a claim whose volume is made for a pod that has a node.
-const selectedNode = "volume.kubernetes.io/selected-node"
-
 // waitsForPod reports whether the volume of a claim is made only when its pod has a node, and it has none yet.
 func (o Objects) waitsForPod(c corev1.PersistentVolumeClaim) bool {
-	return c.Annotations[selectedNode] == "" && slices.ContainsFunc(o.Classes, func(s storagev1.StorageClass) bool {
+	return c.Annotations[volume.AnnSelectedNode] == "" && slices.ContainsFunc(o.Classes, func(s storagev1.StorageClass) bool {
 		return s.Name == ptr.Deref(c.Spec.StorageClassName, "") &&
 			ptr.Deref(s.VolumeBindingMode, "") == storagev1.VolumeBindingWaitForFirstConsumer
 	})
@@ -294,32 +293,9 @@ func (p *path) room(ctx context.Context, pod corev1.Pod, name corev1.ResourceNam
 	return ask.String(), rounded(left).String(), nil
 }
 
-// requested is how much of a resource the scheduler counts for a pod (Kubernetes, "Init Containers": resource sharing).
+// requested returns how much of a resource the scheduler counts for a pod.
 func requested(pod corev1.Pod, name corev1.ResourceName) resource.Quantity {
-	if r := pod.Spec.Resources; r != nil {
-		if whole, ok := r.Requests[name]; ok {
-			return whole
-		}
-	}
-	var running, most resource.Quantity
-	for _, c := range pod.Spec.InitContainers {
-		if ptr.Deref(c.RestartPolicy, "") == corev1.ContainerRestartPolicyAlways {
-			running.Add(c.Resources.Requests[name])
-			continue
-		}
-		alone := running.DeepCopy()
-		if alone.Add(c.Resources.Requests[name]); alone.Cmp(most) > 0 {
-			most = alone
-		}
-	}
-	for _, c := range pod.Spec.Containers {
-		running.Add(c.Resources.Requests[name])
-	}
-	if most.Cmp(running) < 0 {
-		most = running
-	}
-	most.Add(pod.Spec.Overhead[name])
-	return most
+	return resourcehelper.PodRequests(&pod, resourcehelper.PodResourcesOptions{})[name]
 }
 
 // rounded cuts bytes to whole MiB, which people read.

@@ -18,6 +18,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"clusterctl/components/coredns"
+	"clusterctl/phases/clients/kube"
 	"clusterctl/provision/host"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"
@@ -191,7 +192,7 @@ func (p *path) answers(ctx context.Context) (string, error) {
 func (p *path) hosts() []string {
 	var out []string
 	for _, n := range p.all.Nodes {
-		if nodeReady(n) && slices.Contains(p.Network.Hosts(), n.Name) {
+		if kube.NodeReady(&n) == nil && slices.Contains(p.Network.Hosts(), n.Name) {
 			out = append(out, n.Name)
 		}
 	}
