@@ -100,7 +100,7 @@ func (b *builder) retarget(ctx context.Context, c release.Component, raises []mo
 	}
 	dir := filepath.Join(RecipeDir(string(b.store)), fmt.Sprintf("%s-%s-%.8x", c.Name, c.Version, sum.Sum(nil)))
 	return dir, recipes.CreateOnce(dir, func(pending string) error {
-		if err := os.CopyFS(pending, os.DirFS(recipe)); err != nil {
+		if err := recipes.Copy(pending, recipe); err != nil {
 			return err
 		}
 		if c.Module == release.KubernetesModule && b.unpinned(c) {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"clusterctl/components/bundle/recipes"
 	"clusterctl/provision/file"
 )
 
@@ -70,7 +71,7 @@ func (c *Cluster) buildKubeadm(ctx context.Context, out string) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(module) }()
-	if err := os.CopyFS(module, os.DirFS(filepath.Join(root, "components/kubernetes/build", major+"."+minor))); err != nil {
+	if err := recipes.Copy(module, filepath.Join(root, "components/kubernetes/build", major+"."+minor)); err != nil {
 		return err
 	}
 	flags := fmt.Sprintf("-s -w -X %[1]s.gitVersion=%[2]s -X %[1]s.gitMajor=%[3]s -X %[1]s.gitMinor=%[4]s",

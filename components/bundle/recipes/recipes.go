@@ -40,9 +40,27 @@ func Pack(checkout fs.FS) ([]byte, error) {
 		}
 	}
 	slices.Sort(dirs)
+	return pack(checkout, slices.Compact(dirs))
+}
+
+// Copy copies the sources of a module into an existing directory. Unlike os.CopyFS, it replaces each link to a shared
+// file with that file's content.
+func Copy(to, module string) error {
+	archive, err := pack(os.DirFS(module), []string{"."})
+	if err != nil {
+		return err
+	}
+	files, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
+	if err != nil {
+		return err
+	}
+	return os.CopyFS(to, files)
+}
+
+func pack(checkout fs.FS, dirs []string) ([]byte, error) {
 	var out bytes.Buffer
 	archive := zip.NewWriter(&out)
-	for _, dir := range slices.Compact(dirs) {
+	for _, dir := range dirs {
 		err := fs.WalkDir(checkout, dir, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() || !IsSource(entry.Name()) {
 				return err

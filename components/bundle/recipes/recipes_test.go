@@ -58,3 +58,17 @@ func TestAFailedOrOvertakenCreationLeavesNothing(t *testing.T) {
 		t.Errorf("after two concurrent creations: %v, error %v", left, err)
 	}
 }
+
+func TestACopyHasTheContentOfSharedFiles(t *testing.T) {
+	const module = "../../kubernetes/build/1.34"
+	dir := t.TempDir()
+	if err := Copy(dir, module); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"go.mod", "go.sum", "main.go"} {
+		want, _ := os.ReadFile(filepath.Join(module, name))
+		if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || string(got) != string(want) {
+			t.Errorf("%s differs; error %v", name, err)
+		}
+	}
+}
