@@ -21,7 +21,7 @@ func examplePlan() Plan {
 		Cluster: "dev",
 		Provider: []provision.Change{
 			{Verb: Create, Kind: "host", Name: "worker-2", Detail: "10.89.0.6"},
-			{Verb: Keep, Kind: "host", Name: "worker-1", Detail: ""},
+			{Verb: Keep, Kind: "host", Name: "worker-1"},
 			{Verb: Delete, Kind: "host", Name: "old-1", Detail: "not in the spec"},
 		},
 		Phases: []PhasePlan{
