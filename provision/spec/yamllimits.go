@@ -28,7 +28,7 @@ const (
 // YAMLLimits limits the sum of the YAML files that another library parses.
 type YAMLLimits struct {
 	maxValues, maxObjects, maxKeys, maxIndicators int
-	advice                                        remedy.Text
+	advice                                        remedy.Steps
 
 	values, objects int
 }
@@ -36,14 +36,14 @@ type YAMLLimits struct {
 // FileLimits returns the limits of a manifest or a values file. A parsed value needs about 200 bytes.
 func FileLimits() *YAMLLimits {
 	return &YAMLLimits{maxValues: 3_000_000, maxObjects: math.MaxInt, maxKeys: math.MaxInt, maxIndicators: 3_000_000,
-		advice: "divide it into several files"}
+		advice: remedy.Do("divide it into several files")}
 }
 
 // KustomizationLimits returns the limits of all files of a kustomization. kustomize needs up to 3 KB for each value, and
 // compares each object with all others.
 func KustomizationLimits() *YAMLLimits {
 	return &YAMLLimits{maxValues: 500_000, maxObjects: 10_000, maxKeys: maxSpecKeys, maxIndicators: 2_000_000,
-		advice: "divide it into several add-ons"}
+		advice: remedy.Do("divide it into several add-ons")}
 }
 
 // Add counts a file, and returns an *Error if it exceeds a limit. It leaves syntax errors to the other library.
@@ -163,11 +163,11 @@ func (c *shapeCheck) measure(n *yaml.Node, depth int) int {
 	case depth > maxDepth:
 		report(Problem{Message: fmt.Sprintf("values are nested more than %d levels deep", maxDepth)})
 	case n.Kind == yaml.MappingNode && len(n.Content)/2 > c.maxKeys:
-		report(Problem{Message: fmt.Sprintf("a mapping has more than %d keys", c.maxKeys), Suggestion: "if these are chart values, move them to a values file"})
+		report(Problem{Message: fmt.Sprintf("a mapping has more than %d keys", c.maxKeys), Suggestion: remedy.Do("if these are chart values, move them to a values file")})
 	case n.Kind == yaml.AliasNode && !complete:
 		report(Problem{Message: "a YAML anchor contains an alias to itself"})
 	case c.aliased > maxAliasSize:
-		report(Problem{Message: fmt.Sprintf("YAML aliases (*name) expand to too much data: more than %d MiB", maxAliasSize>>20), Suggestion: "use fewer aliases"})
+		report(Problem{Message: fmt.Sprintf("YAML aliases (*name) expand to too much data: more than %d MiB", maxAliasSize>>20), Suggestion: remedy.Do("use fewer aliases")})
 	case n.Kind != yaml.AliasNode:
 		size = nodeSize + len(n.Value)
 		for _, below := range n.Content {
