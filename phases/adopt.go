@@ -55,20 +55,16 @@ func RollBack() []engine.Phase {
 // kubeadm's files are hidden while its phases restart each component, and deleted only when the cluster is healthy without them.
 func Finalize() []engine.Phase {
 	up := Up()
-	up = slices.Insert(up, index(up, "nodes"), engine.Phase{Name: "kubeadm-objects", Doc: "delete the API objects that only kubeadm uses", Waves: leftoverObjects})
-	up = slices.Insert(up, index(up, "etcd"), engine.Phase{Name: "hide", Doc: "hide kubeadm's files, so that the components restart without them", Waves: hideWaves})
-	for i := index(up, "hide"); i < index(up, "verify"); i++ {
+	up = slices.Insert(up, Index(up, "nodes"), engine.Phase{Name: "kubeadm-objects", Doc: "delete the API objects that only kubeadm uses", Waves: leftoverObjects})
+	up = slices.Insert(up, Index(up, "etcd"), engine.Phase{Name: "hide", Doc: "hide kubeadm's files, so that the components restart without them", Waves: hideWaves})
+	for i := Index(up, "hide"); i < Index(up, "verify"); i++ {
 		up[i] = unhiding(up[i])
 	}
 	up = slices.Insert(up, 0, engine.Phase{Name: "resume", Doc: "restore the files that an interrupted run has hidden", Waves: unhideWaves})
-	return slices.Insert(up, index(up, "verify"), engine.Phase{Name: "kubeadm-files", Doc: "delete kubeadm's files and the copies for a rollback", Waves: leftoverFiles})
+	return slices.Insert(up, Index(up, "verify"), engine.Phase{Name: "kubeadm-files", Doc: "delete kubeadm's files and the copies for a rollback", Waves: leftoverFiles})
 }
 
-func index(runbook []engine.Phase, name string) int {
-	return slices.IndexFunc(runbook, func(p engine.Phase) bool { return p.Name == name })
-}
-
-func named(runbook []engine.Phase, name string) engine.Phase { return runbook[index(runbook, name)] }
+func named(runbook []engine.Phase, name string) engine.Phase { return runbook[Index(runbook, name)] }
 
 // stoppedWaves starts the units that have no static pod and do not run. The later phases need etcd and the API.
 func stoppedWaves(c *cluster.Model) ([]engine.Wave, error) {

@@ -16,7 +16,7 @@ import (
 // control plane serves; up then makes the rest follow.
 func Restore() []engine.Phase {
 	up := Up()
-	at := func(name string) int { return index(up, name) }
+	at := func(name string) int { return Index(up, name) }
 	for i := at("bundle"); i <= at("ready"); i++ {
 		up[i].Waves = withoutWorkers(up[i].Waves)
 	}

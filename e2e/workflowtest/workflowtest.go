@@ -81,7 +81,7 @@ spec:
 	if _, err := sim.WriteTinyBundle(BundleDir(path), o.Spec.Spec.Kubernetes.Version, sim.Arch); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := run.Reconcile(t.Context(), o, run.Intent{Command: command.Up}); err != nil {
+	if _, err := run.Reconcile(t.Context(), o, run.Intent{Command: command.Up, Primary: true}); err != nil {
 		t.Fatal(err)
 	}
 	hosts.Forget()

@@ -13,7 +13,6 @@ import (
 	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/upgrade"
 	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
@@ -39,25 +38,6 @@ const (
 	always    = reconcile | Restore
 )
 
-// OperationOf returns the checks that apply to a run of a command. restores is set for the run that replaces etcd's data.
-func OperationOf(c command.Command, restores bool, adoption cluster.AdoptionStep) Operation {
-	switch {
-	case c == command.Doctor:
-		return None
-	case restores:
-		return Restore
-	case c == command.Restore:
-		return AfterRestore
-	case adoption == cluster.RollBack:
-		return RollBack
-	case c == command.Reboot:
-		return Reboot
-	case c.Rotates():
-		return Rotate
-	}
-	return Up
-}
-
 // Input is what checks may read.
 type Input struct {
 	*engine.Env
@@ -73,6 +53,9 @@ type Input struct {
 	Parallel   int
 	Dial       Dial // from this machine; may be nil
 
+	Own []Check // the rows that the workflow adds to the table
+
+	Repairs     bool     // a part of the cluster is down
 	Fresh       bool     // this run creates the cluster
 	Changes     bool     // the plan is not empty
 	Unattended  bool     // --yes confirms the plan
@@ -91,6 +74,9 @@ type Input struct {
 	afterRun   bool          // the plan has been applied
 	dnsTimeout time.Duration // for the lookup of an external name
 }
+
+// emergency reports whether the guards of the state only warn.
+func (in Input) emergency() bool { return in.State.Emergency || in.Repairs }
 
 // Check is one row of the table. Doctor runs every row whose Needs hold.
 type Check struct {
@@ -153,7 +139,7 @@ func Doctor(ctx context.Context, _ Operation, in Input) ([]finding.Finding, erro
 
 func run(ctx context.Context, in Input, selected func(Check) bool) ([]finding.Finding, error) {
 	var out []finding.Finding
-	for _, c := range Checks() {
+	for _, c := range slices.Concat(in.Own, Checks()) {
 		if !selected(c) || c.Needs != nil && !c.Needs(in) {
 			continue
 		}

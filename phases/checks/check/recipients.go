@@ -77,7 +77,7 @@ func recipients(_ context.Context, in Input) ([]finding.Finding, error) {
 		return nil, nil
 	}
 	c := in.Cluster.Spec
-	if e := (state.Sealed{Names: c.Spec.State.AgeRecipients}).Exposure("the cluster's keys", nil); e != nil && in.Fresh && !in.State.Emergency {
+	if e := (state.Sealed{Names: c.Spec.State.AgeRecipients}).Exposure("the cluster's keys", nil); e != nil && in.Fresh && !in.emergency() {
 		return reportExposure(c, e, false), nil // An existing cluster continues without that key.
 	}
 	return Recipients(c, in.State, in.Unattended)

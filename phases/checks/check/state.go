@@ -15,10 +15,10 @@ func exposed(_ context.Context, in Input) ([]finding.Finding, error) {
 	c := in.Cluster.Spec
 	if e := in.State.Exposure(); e != nil {
 		change, err := in.State.Recipients()
-		return reportExposure(c, e, in.State.Emergency && (change.WasPlain || len(change.Stored) > 0) && !change.Changes()), err
+		return reportExposure(c, e, in.emergency() && (change.WasPlain || len(change.Stored) > 0) && !change.Changes()), err
 	}
 	if b := c.Spec.Etcd.BackupBucket; b != nil { // Certificates must not expire because of the backup bucket.
-		return reportExposure(c, in.State.Sealed.Exposure("etcd snapshots", "the bucket "+b.Bucket), in.State.Emergency || in.Operation&^Up != 0), nil
+		return reportExposure(c, in.State.Sealed.Exposure("etcd snapshots", "the bucket "+b.Bucket), in.emergency() || in.Operation&^Up != 0), nil
 	}
 	return nil, nil
 }

@@ -1,10 +1,7 @@
-// Package command enumerates the commands that the rules of a run distinguish. The tables in packages pending and scope
-// have a row for each, and package check derives the checks of a run from it.
+// Package command enumerates the commands that the tables in packages pending and scope distinguish.
 package command
 
 import (
-	"slices"
-
 	"clusterctl/provision/remedy"
 )
 
@@ -41,24 +38,6 @@ func Recorded(invocation string) Command {
 		return Adopt
 	}
 	return Command(invocation)
-}
-
-// IsEmergency reports whether the command restores, recovers, repairs or revokes. No guard of the state blocks it.
-func (c Command) IsEmergency() bool {
-	return slices.Contains([]Command{Restore, RecoverState, RecoverCerts, Replace, Revoke}, c)
-}
-
-// ReplacesKeys reports whether the command replaces CAs or keys, which locks out the hosts that it does not update.
-func (c Command) ReplacesKeys() bool { return c == RotateKeys || c == Revoke || c == RecoverState }
-
-// Rotates reports whether the command replaces keys or certificates.
-func (c Command) Rotates() bool {
-	return c.ReplacesKeys() || c == RotateCertificates || c == RecoverCerts
-}
-
-// Defers reports whether the command uses the runbook of up, but leaves the spec's removals and upgrades pending.
-func (c Command) Defers() bool {
-	return c.Rotates() || c == Replace || c == ReplaceOutdated || c == Restore
 }
 
 // repairs assigns the commands to the kinds of repair, which order doctor's next steps. The first match counts.

@@ -66,6 +66,7 @@ type OwnAddons func(context.Context, *spec.Cluster, []addon.Addon) ([]addon.Addo
 type Prepared struct {
 	Cluster  *cluster.Model // provisional, until the run replaces it with the result of Resolve
 	Fresh    bool           // there was no state: this run founds the cluster
+	Creates  bool           // likewise, and it imports no running cluster
 	Issued   []pki.Change   // certificates that were issued, with their reasons
 	Turns    int            // key rotations before Sources.Turn; see cluster.Older
 	outdated *pki.Secrets   // the stored keys, if a recovery replaces them
@@ -166,7 +167,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		}
 		addons = append(policies, addons...) // A policy affects only the pods that are created after it.
 	}
-	if src.OwnAddons != nil {
+	if src.OwnAddons != nil && (src.Bundle != nil || src.Import != nil) {
 		own, err := src.OwnAddons(ctx, src.Spec, addons)
 		if value, ok := errors.AsType[*network.ValueError](err); ok {
 			return Prepared{}, remedy.Refuse("%s: %v", src.Spec.Origin(value.Field()), err)
@@ -205,7 +206,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format,
 		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned, Leaked: id.Leaked, Applied: id.Bundles},
 	}, cluster.Snapshot{Bundles: src.Bundles}, src.Request)
-	return Prepared{Cluster: c, Fresh: !found, Issued: issued, Turns: turns, identity: id, outdated: outdated}, err
+	return Prepared{Cluster: c, Fresh: !found, Creates: !found && src.Import == nil, Issued: issued, Turns: turns, identity: id, outdated: outdated}, err
 }
 
 // Found stores the keys of a new cluster, before anything is made for it. Of runs that found the same

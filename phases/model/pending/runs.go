@@ -87,3 +87,22 @@ func (r Records) RebootExpired(now time.Time) bool {
 	}
 	return now.Sub(active) > rebootLifetime
 }
+
+// LastApplied returns the last run with a commit that changed the cluster. After uncommitted changes, the first
+// successful run of a clean checkout counts too. runs starts with the newest.
+func LastApplied(runs []state.Record) (last *state.Record) {
+	uncommitted := false
+	for i, r := range slices.Backward(runs) {
+		if name, _, _ := strings.Cut(r.Command, " "); command.Recorded(name) != command.Up { // A single phase counts too.
+			continue
+		}
+		clean := r.Origin.Commit != "" && !r.Origin.Modified
+		if len(r.Steps) == 0 && (!uncommitted || !clean || r.Result != state.Done) {
+			continue
+		}
+		if uncommitted = !clean; r.Origin.Commit != "" {
+			last = &runs[i]
+		}
+	}
+	return last
+}

@@ -102,6 +102,20 @@ func Diagnose(list []Operation, specPath string) (out []finding.Finding) {
 	return out
 }
 
+// Notes says what a command does with an operation that does not block it.
+func (o Operation) Notes(c command.Command) remedy.Problems {
+	rule := RuleFor(o.Kind, c)
+	switch ends := rule == Continue && c == command.Up; {
+	case rule == Allow:
+		return remedy.Problems{o.Problem()}
+	case ends && len(o.Abandon) > 0, o.Kind == UnappliedRestore:
+		return remedy.Notes(o.Message + "; applying the whole spec abandons it")
+	case ends:
+		return remedy.Notes(o.Message + "; applying the spec continues it")
+	}
+	return nil
+}
+
 // Finding returns the operation as a warning.
 func (o Operation) Finding() finding.Finding {
 	f := finding.Finding{Check: finding.Status, Code: o.Kind.Code(), Severity: finding.SeverityWarning, Message: o.Message, Remedy: o.Advice()}

@@ -16,7 +16,6 @@ import (
 	"clusterctl/phases/engine/gate"
 	"clusterctl/phases/engine/standby"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/report/finding"
@@ -33,7 +32,7 @@ func (r *Run) lockRequest() session.LockRequest {
 	c := r.Model()
 	out, deleted := session.LockRequest{PauseAfter: r.Intent.PauseAfter, Purpose: r.Purpose()}, c.MachineToDelete()
 	untouched := c.Where(c.Inventory.Nodes(), func(s cluster.HostStatus) bool { return s.Scope == cluster.Untouched })
-	if out.PauseAfter == "" && r.Intent.Command == command.Up && len(c.AwaitingUpgrade(untouched)) > 0 {
+	if out.PauseAfter == "" && r.Intent.Primary && len(c.AwaitingUpgrade(untouched)) > 0 {
 		out.PauseAfter = pending.PartialUpgrade
 	}
 	if !r.Changes() && !r.replacesLoginKey {
@@ -55,9 +54,10 @@ func (r *Run) begin(ctx context.Context) error {
 	if found, err := r.checkUnfinished(); err != nil || finding.Verdict(found) != nil {
 		return cmp.Or(err, finding.Verdict(found))
 	}
+	r.State.Emergency = r.emergency()
 	err := errors.Join(r.State.Accept(), r.Prepared.Found(r.State))
-	if progress := r.Intent.Progress; progress != nil {
-		err = errors.Join(err, r.State.SaveReplacement(*progress))
+	if r.Intent.Begin != nil {
+		err = errors.Join(err, r.Intent.Begin(r.State))
 	}
 	if err != nil {
 		return err
@@ -124,10 +124,10 @@ func (r *Run) applyRunbook(ctx context.Context) (*Result, error) {
 	if err := r.Reconnect(); err != nil {
 		return nil, err
 	}
-	if r.Lock.Equip(r.Env, r.Screen); r.Intent.Command == command.Restore { // The workloads are already disrupted.
+	if r.Lock.Equip(r.Env, r.Screen); r.Intent.Unprotected {
 		r.Env.Guard = nil
 	}
-	autoscales := scales(r.Env.Cluster) && r.Intent.Whole() && r.Changes()
+	autoscales := r.scales(r.Env.Cluster) && r.Intent.Whole() && r.Changes()
 	err := r.convergeAcrossDrops(ctx)
 	if err == nil && autoscales {
 		err = r.updateStandby(ctx)
@@ -184,7 +184,7 @@ func (r *Run) convergeAcrossDrops(ctx context.Context) error {
 	for resumed := 0; ; resumed++ {
 		began := time.Now()
 		err := r.converge(ctx)
-		if c := r.Env.Cluster; c.Restore != nil || c.AdoptionStep != 0 || !r.ResumesAfter(ctx, resumed, began, errors.Join(append(r.Skipped, err)...), r.Screen) {
+		if r.Intent.Wholesale || !r.ResumesAfter(ctx, resumed, began, errors.Join(append(r.Skipped, err)...), r.Screen) {
 			return err
 		}
 		if err := errors.Join(r.Lock.Held().Await(ctx), r.Env.Reconnect()); err != nil {

@@ -3,12 +3,11 @@ package run
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/command"
+	"clusterctl/phases/model/pending"
 	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision"
@@ -21,7 +20,7 @@ const recentRuns = 200
 
 // guardOlderCheckout notes that a plan may revert a newer commit. It stops an unattended up that would delete anything.
 func (r *Run) guardOlderCheckout() {
-	if r.Intent.Operation() != check.Up || r.fresh || !r.HasPlan() {
+	if r.Intent.operation() != check.Up || r.fresh || !r.HasPlan() {
 		return
 	}
 	applied := r.lackedRun()
@@ -30,7 +29,7 @@ func (r *Run) guardOlderCheckout() {
 	}
 	lacks := fmt.Sprintf("this checkout lacks commit %.12s, which run %s applied", applied.Origin.Commit, applied.ID)
 	r.Note(remedy.Problemf("%s, so the plan may revert its changes", lacks).With(remedy.Do("update the checkout first")))
-	if deleted := r.deletions(); len(deleted) > 0 && r.Unattended && !r.Intent.Command.Defers() {
+	if deleted := r.deletions(); len(deleted) > 0 && r.Unattended && r.Intent.Deferral == nil {
 		r.Findings = append(r.Findings, finding.Finding{Check: finding.StaleState, Severity: finding.SeverityError,
 			Message: fmt.Sprintf("%s, so --yes does not confirm these deletions: %s", lacks, prose.Few(deleted)),
 			Remedy:  remedy.Do("update the checkout").Then("to undo a commit, use \"git revert\", or confirm this plan without --yes")})
@@ -46,29 +45,10 @@ func (r *Run) lackedRun() *state.Record {
 	if err != nil {
 		r.Log.Warn("read history", "error", err)
 	}
-	if last := lastApplied(runs); last != nil && r.LacksCommit(last.Origin) {
+	if last := pending.LastApplied(runs); last != nil && r.LacksCommit(last.Origin) {
 		return last
 	}
 	return nil
-}
-
-// lastApplied returns the last run with a commit that changed the cluster. After uncommitted changes, the first
-// successful run of a clean checkout counts too. runs starts with the newest.
-func lastApplied(runs []state.Record) (last *state.Record) {
-	uncommitted := false
-	for i, r := range slices.Backward(runs) {
-		if name, _, _ := strings.Cut(r.Command, " "); command.Recorded(name) != command.Up { // A single phase counts too.
-			continue
-		}
-		clean := r.Origin.Commit != "" && !r.Origin.Modified
-		if len(r.Steps) == 0 && (!uncommitted || !clean || r.Result != state.Done) {
-			continue
-		}
-		if uncommitted = !clean; r.Origin.Commit != "" {
-			last = &runs[i]
-		}
-	}
-	return last
 }
 
 // deletions names the hosts, cloud resources and API objects that the plan deletes.

@@ -1,7 +1,6 @@
 package run
 
 import (
-	"maps"
 	"slices"
 
 	"clusterctl/components/release"
@@ -10,10 +9,8 @@ import (
 	"clusterctl/phases/checks/preflight"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/report/finding"
-	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/prose"
 )
@@ -23,44 +20,11 @@ func (r *Run) Verdict() error { return finding.Verdict(slices.Concat(r.Refusals,
 
 // preflightInput returns what the host checks read.
 func (r *Run) preflightInput() preflight.Input {
-	c := r.Model()
-	uid := c.Secrets.ClusterUID()
+	in := preflight.InputOf(r.Model(), r.Observed, r.Intent.Skip)
 	if r.fresh {
-		uid = ""
+		in.ClusterUID = ""
 	}
-	inv, taken, masks := c.Inventory, c.Taken(), map[string][]string{}
-	for _, h := range inv.Hosts {
-		masks[h.Name] = c.Adoption.Host(h.Name).Masks
-	}
-	inv.Hosts = slices.DeleteFunc(c.Awake(inv.Hosts), func(h inventory.Host) bool {
-		return c.Hosts[h.Name].Condition.Absent() || taken[h.Name] || slices.Contains(r.Intent.Skip, h.Name) || slices.Contains(c.KnownIsolated, h.Name)
-	})
-	return preflight.Input{
-		Spec:            c.Spec,
-		Inventory:       inv,
-		Reports:         r.Observed.Reports,
-		Errors:          r.Observed.Errors,
-		Hosts:           c.Hosts,
-		IfLost:          c.IfLost,
-		Facts:           c.Facts,
-		ClusterUID:      uid,
-		ClusterCA:       string(c.Secrets.Known(pki.ClusterCA)),
-		EtcdClusterID:   c.Identity.EtcdClusterID,
-		Replaced:        c.Replace.Host,
-		Superseded:      c.Superseded(),
-		CleanSuperseded: c.CleanSuperseded(c.Superseded()),
-		EtcdReplaced:    c.Begun.Former,
-		MissedRestore:   c.MissedRestore(),
-		Restores:        c.Restore != nil,
-		Need:            cluster.InstallSize(c),
-		Installed:       cluster.Installed(c, c.Facts),
-		Programs:        c.Programs,
-		Format:          c.Format,
-		Adopting:        c.Adoption != nil,
-		Masks:           masks,
-		Installs:        func(h inventory.Host) bool { return c.Installs(h, c.Facts) },
-		Archs:           slices.Sorted(maps.Keys(c.Programs)),
-	}
+	return in
 }
 
 // checkInput returns what the cluster checks read.
@@ -76,7 +40,7 @@ func (r *Run) checkInput() check.Input {
 		Env: r.Env, Drained: drained, SpecError: r.SpecError, Observed: r.Observed, Planned: r.Planned, Provider: r.Machines, Path: r.Path, State: r.State,
 		Bundles: r.Bundles.Opened(), OpenBundle: r.Bundles.Open, Parallel: r.Parallel, Dial: r.Dial,
 		Fresh: r.fresh || r.Prepared.Fresh, Changes: r.Changes(), AllowRemove: r.Intent.Remove.Allow, SkipChecks: r.SkipChecks, Unattended: r.Unattended,
-		Workloads: &r.workloads,
+		Workloads: &r.workloads, Own: r.Intent.Checks, Repairs: r.repairs,
 	}
 }
 
@@ -84,19 +48,23 @@ func (r *Run) checkInput() check.Input {
 // and the other findings would describe a cluster that cannot be created.
 func (r *Run) refuseKubeadm() bool {
 	refusals := slices.DeleteFunc(slices.Clone(r.Findings), func(f finding.Finding) bool { return !preflight.RefusesKubeadm(f, r.Observed.Reports[f.Host]) })
-	if !r.fresh || r.Intent.Operation() != check.Up || len(refusals) == 0 {
+	if !r.fresh || r.Intent.operation() != check.Up || len(refusals) == 0 {
 		return false
 	}
 	r.Findings, r.Planned, r.Machines, r.Notes = refusals, nil, nil, nil
 	return true
 }
 
-// isRepair reports whether the run returns a cluster to kubeadm, or finds its API, an etcd member or a node down.
+// isRepair reports whether the run finds the cluster's API, an etcd member or a node down.
 func (r *Run) isRepair() bool {
 	c := r.Model()
 	down := c.Where(c.Awake(c.Before.Nodes()), func(s cluster.HostStatus) bool { return !s.NodeReady && !s.NetworkPending })
-	return !r.Prepared.Fresh && (r.Intent.Adoption == cluster.RollBack || r.Observed.APIError != nil || len(down) > 0 || c.Etcd.Members.Alive() < len(c.Etcd.Members))
+	return !r.Prepared.Fresh && (r.Observed.APIError != nil || len(down) > 0 || c.Etcd.Members.Alive() < len(c.Etcd.Members))
 }
+
+// emergency reports whether the guards of the state must not block the run. Planning only reads State.Emergency; the run
+// sets it when it holds the lock.
+func (r *Run) emergency() bool { return r.State.Emergency || r.repairs }
 
 // mustKeepDefaults reports whether an ordinary run would apply defaults that affect workloads to a cluster that it has to
 // repair. Their checks need the API, and must not block a repair.
@@ -112,7 +80,7 @@ func (r *Run) checkUnfinished() (found []finding.Finding, err error) {
 	if r.Unfinished, found, err = r.Consult(r.Model(), r.Intent.Command); err != nil {
 		return nil, err
 	}
-	if r.Intent.Command == command.Doctor {
+	if r.Intent.Diagnostic {
 		return pending.Diagnose(r.Unfinished, r.Spec.Path), nil
 	}
 	if pause, paused := pending.Find(r.Unfinished, pending.PausedUpgrade); paused && pending.RuleFor(pause.Kind, r.Intent.Command) == pending.Warn {
@@ -121,16 +89,16 @@ func (r *Run) checkUnfinished() (found []finding.Finding, err error) {
 	return found, nil
 }
 
-// passesPause refuses a run that would change the version of a host that it was not asked to replace. The replacement of a
-// control-plane or etcd host only gets a warning, because the upgrade cannot resume without that host.
+// passesPause refuses a run that would change the version of a host other than its target. If the target is a
+// control-plane or etcd host, the run only gets a warning, because the upgrade cannot resume without that host.
 func (r *Run) passesPause(pause pending.Operation) []finding.Finding {
 	c := r.Model()
-	others := slices.DeleteFunc(c.AwaitingUpgrade(c.InScope(c.Inventory.Nodes())), func(name string) bool { return name == r.Intent.Installs })
+	others := slices.DeleteFunc(c.AwaitingUpgrade(c.InScope(c.Inventory.Nodes())), func(name string) bool { return name == r.Intent.Target })
 	if len(others) == 0 {
 		return nil
 	}
 	f := finding.Refusal(c.Spec.Path, pause.Message+", and this command would also upgrade "+prose.Few(others), pause.Advice())
-	if h, replaced := c.Inventory.Get(r.Intent.Installs); replaced && h.Role != inventory.Worker {
+	if h, found := c.Inventory.Get(r.Intent.Target); found && h.Role != inventory.Worker {
 		f.Host, f.Check, f.Severity, f.Remedy = "", pause.Finding().Check, finding.SeverityWarning, nil
 	}
 	f.Code = pause.Kind.Code()

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/resource"
+	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
@@ -114,7 +115,7 @@ func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 	o := starter(t)
 	v := Run{Prepared: inputs.Prepared{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: o.Spec},
 		Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: resource.HoldsData + "everything in the namespace"}}}}}
-	restore := Run{Prepared: v.Prepared, Intent: Intent{Backup: &cluster.Backup{}}}
+	restore := Run{Prepared: v.Prepared, Intent: Intent{Runbook: phases.Restore()}}
 	if restore.noteKept(); len(restore.Notes) > 0 {
 		t.Errorf("notes of a restore: %q", restore.Notes)
 	}

@@ -16,7 +16,6 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/survey"
 	"clusterctl/phases/model/upgrade"
@@ -42,7 +41,7 @@ type Comparison struct {
 	Machines []provision.Change
 }
 
-// Compare plans "up" for a cluster that has exactly what the base revision asks for. It uses throwaway keys and no bundle,
+// Compare plans a spec for a cluster that has exactly what the base revision asks for. It uses throwaway keys and no bundle,
 // contacts no host, and runs no command of a spec. The run can only be shown.
 func Compare(ctx context.Context, s session.Session, in Comparison) (*Run, error) {
 	scratch, err := os.MkdirTemp("", "clusterctl-preview-")
@@ -51,7 +50,7 @@ func Compare(ctx context.Context, s session.Session, in Comparison) (*Run, error
 	}
 	defer func() { _ = file.RemoveTree(scratch) }() // It has no real key.
 	s.State = state.Open(filepath.Join(scratch, "spec"), s.Name())
-	r := &Run{Session: s, Intent: Intent{Command: command.Up}, Machines: in.Machines, fresh: in.Base == nil}
+	r := &Run{Session: s, Intent: Intent{Primary: true}, Machines: in.Machines, fresh: in.Base == nil}
 	if err := r.modelBase(ctx, in.Base); err != nil {
 		return nil, fmt.Errorf("cannot model the base revision: %w", err)
 	}

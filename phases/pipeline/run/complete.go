@@ -9,7 +9,6 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
 	"clusterctl/phases/engine/teardown"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/pipeline/kubeconfig"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision"
@@ -68,7 +67,7 @@ func (r *Run) settle(ctx context.Context) error {
 	if err := errors.Join(r.prune(ctx), r.recordCloudResources(ctx)); err != nil {
 		return err
 	}
-	if r.Intent.KeyChange.Apply == nil && r.Intent.Command != command.Revoke {
+	if !r.Intent.IgnoresAddonHealth {
 		r.addonError = gate.Settle(ctx, e, r.Screen)
 	}
 	if ctx.Err() != nil {
@@ -84,11 +83,7 @@ func (r *Run) settle(ctx context.Context) error {
 		return err
 	}
 	r.recordProfiles(ctx)
-	if r.Intent.Command == command.Up { // All hosts match the spec and are uncordoned, so nothing is left to resume.
-		if err := errors.Join(r.State.FinishReboot(), r.State.FinishReplacement(), r.Intent.Reviewed.useUp(r.State)); err != nil {
-			return err
-		}
-	}
+	r.Settled = true
 	return r.Prepared.FinishRotations(r.State)
 }
 

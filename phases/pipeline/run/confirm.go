@@ -36,8 +36,8 @@ func (r *Run) confirm(ctx context.Context) error {
 		}
 	}
 	impossible := slices.ContainsFunc(r.Refusals, func(f finding.Finding) bool { return f.Code == "topology" })
-	if r.Intent.Outlook != nil && r.Verdict() == nil {
-		r.later = r.foresee(ctx)
+	if r.Intent.Later != nil && r.Verdict() == nil {
+		r.planLater(ctx)
 	}
 	changes := r.HasPlan() || len(r.later.Effects()) > 0
 	if changes && !impossible && (r.Verdict() == nil || r.Unsure() == nil) { // Otherwise, the plan only hides the cause.
@@ -108,8 +108,9 @@ func (r *Run) Recheck(ctx context.Context, absent map[string]cluster.HostConditi
 		if err := r.evaluate(ctx, seen, check.Blocking); err != nil {
 			return err
 		}
+		r.State.Emergency = r.emergency()
 		r.ReportPlan()
-		if err := cmp.Or(r.cutAtPause(), r.Permitted()); err != nil || !scales(r.Env.Cluster) || r.Env.Cluster.Scaling == nil {
+		if err := cmp.Or(r.cutAtPause(), r.Permitted()); err != nil || !r.scales(r.Env.Cluster) || r.Env.Cluster.Scaling == nil {
 			return err
 		}
 		return standby.MarkOutdated(ctx, r.Env, r.Screen)
@@ -163,7 +164,7 @@ func (r *Run) beyond(earlier *Run) []plan.Step {
 		if s.Key.Kind == resource.KindNoPods {
 			host = s.Key.Name
 		}
-		surveyed := !earlier.Absent[host].Absent() && (earlier.Condition(host) != cluster.Standby || host == r.Intent.Replace.Host)
+		surveyed := !earlier.Absent[host].Absent() && (earlier.Condition(host) != cluster.Standby || host == r.Model().Replace.Host)
 		if surveyed && !known[change{s.Key, s.Verb}] && !known[change{s.Key, plan.Check}] {
 			out = append(out, s)
 		}

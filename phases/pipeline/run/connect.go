@@ -8,7 +8,6 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/salvage"
 	"clusterctl/phases/model/survey"
@@ -40,7 +39,7 @@ func ConnectTo(ctx context.Context, s session.Session, intent Intent, inv invent
 	if r.Prepared.Fresh {
 		return nil
 	}
-	if intent.Command != command.Down {
+	if !intent.FullSurvey {
 		survey.SkipStandby(ctx, r.Env.Clients)
 		r.Env.Use(r.Env.Cluster.Excluding(intent.Isolated...))
 	}
@@ -67,12 +66,10 @@ func Open(ctx context.Context, s session.Session, intent Intent, inv inventory.I
 
 // prepare builds the desired state for an inventory, in memory.
 func (r *Run) prepare(ctx context.Context, inv inventory.Inventory) (err error) {
-	intent, diagnoses := r.Intent, r.Intent.Command == command.Doctor
-	r.State.Emergency = r.State.Emergency || intent.Command.IsEmergency()
+	intent := r.Intent
 	src := inputs.Sources{
-		Spec: r.SpecWithEndpoint(), Inventory: inv, State: r.State, Now: time.Now(), Rand: r.Rand, Getenv: r.Getenv, Keep: intent.keepsPasswords(),
-		Request: intent.request(inv), Turn: intent.KeyChange.Apply, Backup: intent.Backup, Import: intent.Import, Salvage: intent.Salvage,
-		StoredKeys: intent.WithoutBundle, PresentCertificates: intent.WithoutBundle && intent.KeyChange.Apply != nil, Bundles: r.Observed.Bundles,
+		Spec: r.SpecWithEndpoint(), Inventory: inv, State: r.State, Now: time.Now(), Rand: r.Rand, Getenv: r.Getenv,
+		Keep: intent.Diagnostic || !intent.includes("runtime", "nodes"), Request: intent.request(inv), StoredKeys: intent.WithoutBundle, Bundles: r.Observed.Bundles,
 	}
 	if !intent.WithoutBundle {
 		if src.Bundle, err = r.OpenBundle(); err != nil {
@@ -81,12 +78,15 @@ func (r *Run) prepare(ctx context.Context, inv inventory.Inventory) (err error) 
 	} else if r.SpecError != nil {
 		r.Warnf("spec", "the spec has errors, but they do not block this command; %v", r.SpecError)
 	}
-	if r.OwnAddons != nil && intent.readsAddons() && r.SpecError == nil {
+	if r.OwnAddons != nil && intent.includes("addons", "obsolete") && r.SpecError == nil {
 		src.OwnAddons = func(ctx context.Context, c *spec.Cluster, before []addon.Addon) ([]addon.Addon, error) {
-			return r.OwnAddons(ctx, c, before, diagnoses)
+			return r.OwnAddons(ctx, c, before, intent.Diagnostic)
 		}
 	}
-	if r.Prepared, err = inputs.Prepare(ctx, src); err == nil && intent.Salvage == nil {
+	if intent.Inputs != nil {
+		intent.Inputs(&src)
+	}
+	if r.Prepared, err = inputs.Prepare(ctx, src); err == nil && !r.Prepared.Fresh {
 		r.recoverLeaves(ctx)
 	}
 	return err

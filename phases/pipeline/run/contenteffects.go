@@ -12,7 +12,6 @@ import (
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/pipeline/session"
@@ -34,7 +33,7 @@ type classifier struct {
 // contentEffects returns the effects that a plan's files and objects may have. impact has the versions and the hosts.
 func (r *Run) contentEffects(impact *session.Impact) (out []session.Effect) {
 	c := r.Model()
-	if impact.NewCluster || c.Restore != nil || r.Intent.Command == command.Restore || c.AdoptionStep != 0 { // These write everything.
+	if impact.NewCluster || r.Intent.Wholesale { // These write everything.
 		return nil
 	}
 	whole := map[string]bool{} // the hosts that are installed or removed as a whole
@@ -43,10 +42,10 @@ func (r *Run) contentEffects(impact *session.Impact) (out []session.Effect) {
 	}
 	_, resumes := pending.Find(r.Unfinished, pending.StoppedRollout)
 	k := newClassifier(c.OurAddons(), r.Planned)
-	k.routine = r.Intent.Command != command.Up || len(r.Path.Changes) > 0 || len(whole) > 0 || resumes
+	k.routine = !r.Intent.Primary || len(r.Path.Changes) > 0 || len(whole) > 0 || resumes
 	for s := range engine.Each(r.Planned) {
 		host := HostOf(s)
-		if kind := k.kindOf(s); kind != harmless && !whole[host] && (host == "" || host != r.Intent.Installs) {
+		if kind := k.kindOf(s); kind != harmless && !whole[host] && (host == "" || host != r.Intent.Target) {
 			out = append(out, session.Effect{Kind: kind, Host: s.Key.Host, What: "change " + s.Want.Title()})
 		}
 	}

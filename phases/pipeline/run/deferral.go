@@ -7,14 +7,12 @@ import (
 
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
-// Rotations, revocations, replacements, restores and recoveries use the runbook of up. This file keeps them from also
-// applying a removal or an upgrade that is pending in the spec.
+// This file keeps a run with Intent.Deferral from applying a removal or an upgrade that is pending in the spec.
 
 // spareMachines takes the machines that only up may delete out of the plan: those of deferred hosts, of workers and of
 // hosts with volumes. Other control-plane and etcd machines are deleted, because they could return with the old data.
@@ -56,7 +54,7 @@ func (r *Run) noteDeferral() {
 }
 
 // atRunningVersion replaces a run that would upgrade the cluster with one whose spec has the running version. If that is
-// impossible, a planned rotation is refused. A repair or a revocation continues, and its impact shows the upgrade.
+// impossible, it sets ForcedUpgrade, and the impact shows the upgrade.
 func (r *Run) atRunningVersion(ctx context.Context, intent Intent, checks Checks) (*Run, error) {
 	why := errors.New("the upgrade has already begun, or the bundle has newer components")
 	running, emulating := r.Model().ServedVersion()
@@ -78,10 +76,7 @@ func (r *Run) atRunningVersion(ctx context.Context, intent Intent, checks Checks
 			return nil, err
 		}
 	}
-	if intent.Command == command.RotateKeys || intent.Command == command.RotateCertificates {
-		r.Close()
-		return nil, remedy.With(remedy.Refuse("the rotation would also upgrade the cluster; %v", why), remedy.Do("apply the upgrade first").Run("clusterctl", "up", r.Spec.Path))
-	}
+	r.ForcedUpgrade = why
 	r.Notef("this command cannot keep the running versions, so the hosts that it changes get those of the spec; %v", why)
 	return r, nil
 }

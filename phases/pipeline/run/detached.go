@@ -13,7 +13,7 @@ import (
 
 // findDetached returns a step for each pod that an interrupted drain has left behind. The run settles them at its end.
 func (r *Run) findDetached(ctx context.Context) (out []session.Action) {
-	if r.Observed.Nodes == nil || r.Observed.APIError != nil || r.Intent.Operation() != check.Up {
+	if r.Observed.Nodes == nil || r.Observed.APIError != nil || r.Intent.operation() != check.Up {
 		return nil
 	}
 	pods, err := kube.DetachedPods(ctx, r.Env.Kube, "")

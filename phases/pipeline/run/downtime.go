@@ -26,13 +26,6 @@ const (
 
 // apiDowntime replays a plan, and returns the reasons why the API becomes unavailable during it.
 func apiDowntime(c *cluster.Model, planned []engine.Planned) []string {
-	if c.Restore != nil {
-		for s := range engine.Each(planned) {
-			if s.Key.Kind == resource.KindData {
-				return []string{"etcd is restored from a backup"}
-			}
-		}
-	}
 	now := availability{sets.New[string](), sets.New[string](), sets.New[string]()}
 	for _, h := range c.Known().MayHoldEtcd() {
 		if c.Facts[resource.Unit{Host: h.Name, Name: apiServerUnit}.Key()].Active || c.Facts[resource.NoUnit{Host: h.Name, Name: apiServerUnit}.Key()].Active {

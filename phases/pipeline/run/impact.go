@@ -42,11 +42,7 @@ func (r *Run) evictions() []session.Eviction {
 
 func (r *Run) impact() *session.Impact {
 	c := r.Model()
-	out := &session.Impact{NewCluster: r.fresh && c.Restore == nil && !c.HasNamesake(r.Observed), Version: c.Release.Kubernetes, Incomplete: r.unreached || r.Unsure() != nil, APIDowntime: apiDowntime(c, r.Planned)}
-	if h, _ := c.Inventory.Get(c.Replace.Host); c.Replace.Reinstalls() &&
-		(h.Role == inventory.ControlPlane && len(c.Inventory.ControlPlanes()) == 1 || c.Inventory.RunsEtcd(h) && len(c.Inventory.Members()) == 1) {
-		out.APIDowntime = append(out.APIDowntime, h.Name+" is reinstalled")
-	}
+	out := &session.Impact{NewCluster: r.fresh && !r.Intent.Wholesale && !c.HasNamesake(r.Observed), Version: c.Release.Kubernetes, Incomplete: r.unreached || r.Unsure() != nil, APIDowntime: apiDowntime(c, r.Planned)}
 	r.addVersions(out)
 	r.addHosts(out)
 	out.Evictions, out.Recipients = r.evictions(), r.Recipients
@@ -64,15 +60,12 @@ func (r *Run) impact() *session.Impact {
 	purges := false
 	for s := range engine.Each(r.Planned) {
 		if s.Verb != plan.Drain || !r.silent(s.Key.Name) {
-			addInterruption(out, s)
+			AddInterruption(out, s)
 		}
 		out.OfSteps = append(out.OfSteps, objectEffects(s)...)
 		if data := deletedData(c, s); data != "" {
 			out.DeletedData, purges = append(out.DeletedData, data), c.Purge
 		}
-	}
-	if c.Restore != nil && len(out.APIDowntime) > 0 {
-		out.DeletedData = append(out.DeletedData, "all changes to API objects since the backup")
 	}
 	hosts := c.Known().Names()
 	for _, change := range r.MachineChanges() {
@@ -84,6 +77,9 @@ func (r *Run) impact() *session.Impact {
 	out.RequiredFlags = r.Intent.Remove.missingFlags(c, out.Removed)
 	if purges {
 		out.RequiredFlags = append(out.RequiredFlags, "--purge")
+	}
+	if r.Intent.Impact != nil {
+		r.Intent.Impact(r, out)
 	}
 	if r.later != nil {
 		addLater(out, r.later)
@@ -121,10 +117,10 @@ func objectEffects(s plan.Step) []session.Effect {
 	return nil
 }
 
-// findWithdrawals finds what the plan takes away. A restore and an adoption replace the objects that it would read.
+// findWithdrawals finds what the plan takes away.
 func (r *Run) findWithdrawals(ctx context.Context) []withdrawal.Withdrawal {
 	c, e := r.Model(), r.Env
-	if r.fresh || c.Restore != nil || c.AdoptionStep != 0 || !r.Changes() {
+	if r.fresh || r.Intent.Wholesale || !r.Changes() {
 		return nil
 	}
 	in := withdrawal.Input{Spec: c.Spec, Steps: slices.Collect(engine.Each(r.Planned)), Provider: r.Machines, Contents: r.contents,
@@ -194,13 +190,14 @@ func (r *Run) addHosts(to *session.Impact) {
 		}
 	}
 	for _, l := range c.Departing() {
-		if c.Restore != nil || touched[l.Host.Name] { // A restore leaves the removal to the run that follows it.
+		if r.Intent.Remove.Postponed || touched[l.Host.Name] {
 			to.Removed = append(to.Removed, l.Host)
 		}
 	}
 }
 
-func addInterruption(i *session.Impact, s plan.Step) {
+// AddInterruption adds to an impact what a step drains, restarts or stops.
+func AddInterruption(i *session.Impact, s plan.Step) {
 	add := func(list []session.Interruption, component string) []session.Interruption {
 		n := slices.IndexFunc(list, func(in session.Interruption) bool { return in.Component == component })
 		if n < 0 {

@@ -12,7 +12,6 @@ import (
 	"clusterctl/phases/checks/preflight"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/upgrade"
 	"clusterctl/phases/pipeline/session"
@@ -23,13 +22,13 @@ import (
 
 // inspect plans an intent with the spec as it is.
 func inspect(ctx context.Context, s session.Session, intent Intent, checks Checks) (*Run, error) {
-	if s.SpecError != nil && intent.Command != command.Doctor {
+	if s.SpecError != nil && !intent.Diagnostic {
 		return nil, s.SpecError
 	}
 	if err := s.ValidateSkipChecks(); err != nil {
 		return nil, err
 	}
-	if intent.ordinary() {
+	if intent.Primary {
 		if err := errors.Join(s.Spec.Unworkable(), inputs.CheckProvider(s.Spec, s.State)); err != nil {
 			return nil, err
 		}
@@ -70,23 +69,9 @@ func (r *Run) planMachines(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	replace := &r.Intent.Replace
 	r.Machines, r.Absent = slices.Clone(changes), Absent(changes)
-	replace.Gone = replace.Gone || r.Absent[replace.Host] == cluster.NotCreated
-	for i, c := range changes {
-		switch {
-		case c.Kind != "host" || r.Absent[c.Name].Absent():
-		case c.Name == replace.Host:
-			if replace.CanDeleteMachine && (replace.Force || replace.Failed) {
-				r.Machines[i].Verb = provision.Replace
-			}
-		case r.Intent.Installs != "" && c.Verb == provision.Replace: // A replacement recreates only its own host.
-			r.Machines[i].Verb = provision.Keep
-			r.Intent.Notes = append(slices.Clip(r.Intent.Notes), remedy.Problemf("%s also needs to be replaced, because its machine differs from the spec: %s", c.Name, c.Detail))
-		}
-	}
-	if replace.Failed {
-		r.Absent[replace.Host] = cluster.NotCreated
+	if r.Intent.Machines != nil {
+		r.Intent.Machines(r)
 	}
 	if len(r.Absent) > 0 {
 		r.Notef("the plan assumes that nothing is installed on these hosts, which are not running yet: %s", strings.Join(slices.Sorted(maps.Keys(r.Absent)), ", "))
@@ -94,7 +79,7 @@ func (r *Run) planMachines(ctx context.Context) error {
 	if err := r.prepare(ctx, inv); err != nil {
 		return err
 	}
-	r.fresh = r.Prepared.Fresh && r.Intent.Import == nil
+	r.fresh = r.Prepared.Creates
 	if r.Recipients, err = r.State.Recipients(); err != nil {
 		return err
 	}
@@ -126,7 +111,7 @@ func (r *Run) planHosts(ctx context.Context, checks Checks) error {
 		return err
 	}
 	stage("running the checks")
-	if err := r.evaluate(ctx, seen, checks); err != nil || r.Intent.Command == command.Doctor { // Its plan is not shown.
+	if err := r.evaluate(ctx, seen, checks); err != nil || r.Intent.Diagnostic { // Its plan is not shown.
 		return err
 	}
 	if err := r.keepEncryptionKeys(ctx); err != nil {
@@ -148,16 +133,16 @@ func (r *Run) evaluate(ctx context.Context, seen cluster.Snapshot, checks Checks
 		return err
 	}
 	r.noteUndrained()
-	if r.Intent.Check != nil {
-		found, err := r.Intent.Check(ctx, r)
+	if r.Intent.Review != nil {
+		found, err := r.Intent.Review(ctx, r)
 		if err != nil {
 			return err
 		}
 		r.Findings = append(r.Findings, found...)
 	}
 	r.noteAutoscaled(ctx)
-	r.State.Emergency = r.State.Emergency || r.isRepair()
-	check.RelaxForRecovery(r.Intent.Operation(), r.checkInput(), r.Findings)
+	r.repairs = r.repairs || r.isRepair()
+	check.RelaxForRecovery(r.Intent.operation(), r.checkInput(), r.Findings)
 	if err := r.excludeFailing(); err != nil {
 		return err
 	}
@@ -166,7 +151,7 @@ func (r *Run) evaluate(ctx context.Context, seen cluster.Snapshot, checks Checks
 		return err
 	}
 	r.noteUnfinished()
-	found, err := checks(ctx, r.Intent.Operation(), r.checkInput())
+	found, err := checks(ctx, r.Intent.operation(), r.checkInput())
 	r.Refusals = nil
 	for _, f := range append(unfinished, found...) {
 		if f.IsRefusal() {
@@ -207,7 +192,7 @@ func (r *Run) planSteps(seen cluster.Snapshot) (err error) {
 	if r.Path, err = upgrade.Find(policy); err != nil {
 		return session.WithCode("upgrade-path", err)
 	}
-	r.Notes = slices.Concat(r.Notes, r.Intent.Notes, remedy.Notes(r.Intent.KeyChange.Notes...))
+	r.Notes = slices.Concat(r.Notes, r.Intent.Notes)
 	r.noteSpec()
 	r.noteSchedulable()
 	r.noteLeavers()

@@ -6,7 +6,6 @@ import (
 	"os"
 	"slices"
 
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision"
 	"clusterctl/provision/host/sshkey"
@@ -61,8 +60,7 @@ func (r *Run) planLoginKey() error {
 	if err != nil {
 		return err
 	}
-	starts := r.Intent.Leaked == LeakedState && (r.Intent.LoginKey == nil || r.Intent.LoginKey.generatedIn == "")
-	r.replacesLoginKey = r.mayReplaceLoginKey() && (starts || len(revoked) > 0 && r.Intent.Whole())
+	r.replacesLoginKey = r.mayReplaceLoginKey() && (r.LoginKey.IsDue() || len(revoked) > 0 && r.Intent.Whole())
 	return r.checkLoginKey()
 }
 
@@ -72,9 +70,9 @@ func (r *Run) installsLoginKey() bool {
 	return len(r.Spec.Spec.State.AgeRecipients) > 0 && (p.Local != nil || p.Cloud() != nil && p.Cloud().KeyPath == "")
 }
 
-// checkLoginKey stops neither a diagnosis, nor a teardown, nor the commands that accept an unsigned state.
+// checkLoginKey stops neither a diagnosis nor the commands that accept an unsigned state.
 func (r *Run) checkLoginKey() error {
-	if !r.installsLoginKey() || r.lacksLoginKey || r.State.AllowUnverified || r.Intent.Command == command.Doctor || r.Intent.Command == command.Down {
+	if !r.installsLoginKey() || r.lacksLoginKey || r.State.AllowUnverified || r.Intent.Diagnostic {
 		return nil
 	}
 	id, _, err := r.State.Identity()

@@ -5,11 +5,10 @@ import (
 	"fmt"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
-	"clusterctl/phases/model/pending"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -101,7 +100,7 @@ func (r *Run) noteLeavers() {
 // noteKept names the objects that have left the spec, but stay because they hold data.
 func (r *Run) noteKept() {
 	c := r.Model()
-	if c.Purge || r.Intent.Operation()&(check.Restore|check.RollBack) != 0 { // Those runbooks have no objects, so all look obsolete.
+	if c.Purge || !phases.Has(r.Intent.runbook(), "addons") { // Without that phase, all objects look obsolete.
 		return
 	}
 	for _, o := range c.Obsolete {
@@ -140,18 +139,10 @@ func (r *Run) noteUndrained() {
 
 // noteUnfinished says what the run does with each unfinished operation that does not block it.
 func (r *Run) noteUnfinished() {
-	if r.Intent.Command == command.Doctor {
+	if r.Intent.Diagnostic {
 		return
 	}
 	for _, op := range r.Unfinished {
-		rule := pending.RuleFor(op.Kind, r.Intent.Command)
-		switch ends := rule == pending.Continue && r.Intent.Command == command.Up; {
-		case rule == pending.Allow:
-			r.Note(op.Problem())
-		case ends && len(op.Abandon) > 0, op.Kind == pending.UnappliedRestore:
-			r.Notef("%s; applying the whole spec abandons it", op.Message)
-		case ends:
-			r.Notef("%s; applying the spec continues it", op.Message)
-		}
+		r.Notes = append(r.Notes, op.Notes(r.Intent.Command)...)
 	}
 }

@@ -72,7 +72,7 @@ func (r *Run) Plan() session.Plan {
 	path := r.Model().Spec.Path
 	out := session.Plan{Cluster: r.Model().Spec.Metadata.Name, Provider: r.MachineChanges(), Phases: r.phaseSteps(), Notes: slices.Clone(r.Notes),
 		Unfinished: r.Unfinished, Impact: r.impact(), Changes: r.changes(), Actions: r.detached}
-	if i := r.Intent; i.Operation() == check.Up && i.Instead == "" && i.Replace.Host == "" && i.Adoption == 0 {
+	if i := r.Intent; i.operation() == check.Up && i.Instead == "" && i.Runbook == nil {
 		out.FullCommand = remedy.Clusterctl("plan", path, "--full")
 	}
 	if err := errors.Join(r.Verdict(), r.Unsure()); err != nil {

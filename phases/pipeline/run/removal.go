@@ -16,6 +16,8 @@ type Removal struct {
 	Purge bool     // also delete data: etcd's on the hosts that leave, and API objects that hold some
 	// KeepWorkers refuses to remove the last worker pool. An unattended run cannot tell that from a list that a template left empty.
 	KeepWorkers bool
+	// Postponed is set if the hosts leave in a later run of the command. This run only announces that.
+	Postponed bool
 }
 
 // Permitted returns nil if no check blocks the run and its removals are allowed. A refusal hides a missing consent.
@@ -31,8 +33,8 @@ func (r *Run) Unconfirmed() error { return Removal{}.allows(r.Model()) }
 
 // allows returns nil if every control-plane or etcd host that leaves was named. --yes is not enough for these.
 func (r Removal) allows(c *cluster.Model) error {
-	if c.Restore != nil {
-		return nil // The hosts leave in the run that follows.
+	if r.Postponed {
+		return nil
 	}
 	r.Allow = slices.Concat(r.Allow, c.Spec.Spec.AllowRemove)
 	var missing []string
@@ -68,7 +70,7 @@ func (r Removal) allows(c *cluster.Model) error {
 // missingFlags returns the flags without which an unattended run would refuse to remove the hosts.
 func (r Removal) missingFlags(c *cluster.Model, removed []inventory.Host) []string {
 	refusedWithout := func(unconfirmed func(inventory.Host) bool) bool {
-		trial := Removal{Allow: slices.Clone(r.Allow), KeepWorkers: true}
+		trial := Removal{Allow: slices.Clone(r.Allow), KeepWorkers: true, Postponed: r.Postponed}
 		for _, l := range c.Leaving {
 			if !unconfirmed(l.Host) {
 				trial.Allow = append(trial.Allow, l.Host.Name)

@@ -6,7 +6,6 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/storage/state"
-	"clusterctl/pki"
 )
 
 // ReportPlan tells the command's report which hosts have work left: those with steps, and those that the run leaves out.
@@ -36,14 +35,12 @@ func (r *Run) leftOutHosts() map[string]int {
 // Purpose returns what the history records of the run's intent.
 func (r *Run) Purpose() state.Purpose {
 	impact := r.impact()
-	out := state.Purpose{Plan: r.Intent.Reviewed.ID(), Certificates: len(r.Prepared.Issued), Leaked: r.Intent.Leaked}
+	out := state.Purpose{Plan: r.Intent.Reviewed.ID(), Certificates: len(r.Prepared.Issued)}
 	if len(impact.PreviousVersions) > 0 {
 		out.From, out.To = impact.PreviousVersions, impact.Version
 	}
-	for _, m := range pki.Materials() {
-		if stage := r.Model().Secrets.Stage(m); r.Intent.Command.Rotates() && stage != pki.Idle && m != pki.Leaves {
-			out.Keys = append(out.Keys, state.KeyStage{Key: m, Stage: stage})
-		}
+	if r.Intent.Purpose != nil {
+		r.Intent.Purpose(r, &out)
 	}
 	return out
 }

@@ -43,10 +43,14 @@ type Run struct {
 	Notes      remedy.Problems
 	Skipped    []error  // why the run continues without some workers
 	Isolated   []string // those of them that the run has found isolated
+	// ForcedUpgrade says why a run with a deferral cannot keep the running versions. It is nil if it can.
+	ForcedUpgrade error
 
 	// These fields are set while Execute holds the lock.
 	Lock   *session.Locked
 	Screen *session.Screen
+	// Settled is set by Complete if the run has left no host or phase for a later run.
+	Settled bool
 
 	pool        *host.Pool
 	pooled      inventory.Inventory // the hosts that pool was opened for
@@ -54,9 +58,10 @@ type Run struct {
 	withdrawals []withdrawal.Withdrawal
 	workloads   check.Workloads
 	detached    []session.Action
-	later       *session.Impact // of Intent.Outlook; may be nil
+	later       *session.Impact // see Hooks.Later; may be nil
 	unreached   bool            // no host is reachable, so only the infrastructure is planned
 	fresh       bool            // the run creates the cluster
+	repairs     bool            // a survey has found a part of the cluster down
 	spared      []string        // the removed hosts whose machines the run does not delete
 	omitted     []string        // see Result
 	addonError  error           // an add-on of the spec is unhealthy, but everything else is applied
@@ -95,7 +100,7 @@ func Inspect(ctx context.Context, s session.Session, intent Intent, checks Check
 		return nil, err
 	}
 	r, err := inspect(ctx, s, intent, checks)
-	if err != nil || len(r.Path.Stops) == 0 || !intent.Command.Defers() {
+	if err != nil || len(r.Path.Stops) == 0 || intent.Deferral == nil {
 		return r, err
 	}
 	return r.atRunningVersion(ctx, intent, checks)
@@ -125,8 +130,7 @@ func (r *Run) Execute(ctx context.Context) (result *Result, err error) {
 // Continue applies the plan under the lock of an earlier run, whose confirmed plan has announced it.
 func (r *Run) Continue(ctx context.Context, confirmed *Run) (*Result, error) {
 	r.Lock, r.Screen, r.standby = confirmed.Lock, confirmed.Screen, confirmed.standby
-	r.Lock.Deadline = engine.Deadline{}                      // The host is out of service until this run ends.
-	confirmed.Absent[r.Intent.Installs] = cluster.NotCreated // All steps of its installation are confirmed.
+	r.State.Emergency = r.emergency()
 	if err := r.reconfirm(ctx, confirmed); err != nil {
 		return nil, err
 	}

@@ -340,8 +340,8 @@ func (p *SavedPlan) check(r *Run) error {
 // maxUsedPlans limits the size of the identity.
 const maxUsedPlans = 100
 
-// useUp records that a run has applied all of the plan, so that another run cannot undo a later rollback with it.
-func (p *SavedPlan) useUp(dir *state.Dir) error {
+// UseUp records that a run has applied all of the plan, so that another run cannot undo a later rollback with it.
+func (p *SavedPlan) UseUp(dir *state.Dir) error {
 	if p == nil || len(p.Changes) == 0 {
 		return nil
 	}

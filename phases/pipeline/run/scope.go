@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -18,8 +19,8 @@ import (
 
 // RuleFor returns how the run treats a host.
 func (r *Run) RuleFor(h inventory.Host) scope.Rule {
-	row := r.Intent.Command
-	if r.fresh || r.Intent.Adoption == cluster.Convert {
+	row := cmp.Or(r.Intent.ScopeRow, r.Intent.Command)
+	if r.fresh {
 		row = scope.Create
 	}
 	return scope.RuleFor(row, h.Role, r.Condition(h.Name))
@@ -64,11 +65,11 @@ func (r *Run) excludeUnreachable() {
 
 // excludeIsolated applies the table to the isolated hosts that the plan would wait for, and plans again.
 func (r *Run) excludeIsolated() (err error) {
-	if r.Intent.Command == command.Doctor || slices.Contains(r.Spec.Spec.Host.IgnorePreflight, "isolated") {
+	if r.Intent.Diagnostic || slices.Contains(r.Spec.Spec.Host.IgnorePreflight, "isolated") {
 		return nil
 	}
 	in := r.checkInput()
-	in.Operation = r.Intent.Operation()
+	in.Operation = r.Intent.operation()
 	awaited := slices.DeleteFunc(check.AwaitedIsolated(in), func(h inventory.Host) bool { return h.Name == r.Env.Cluster.Replace.Host })
 	if r.Isolated = r.exclude(awaited); len(r.Isolated) > 0 {
 		r.Planned, err = engine.Plan(r.Env.Cluster, r.Intent.requested(), r.Env.Cluster.Facts)

@@ -8,29 +8,29 @@ import (
 	"clusterctl/phases/backup"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
-// SaveBeforeChanges takes a snapshot before an upgrade, an adoption, a purge or the departure of an etcd host. It also
-// copies the backups of such a host. A failure does not stop an emergency.
+// SaveBeforeChanges takes a snapshot before an upgrade, a purge or the departure of an etcd host, or if the intent needs one.
+// It also copies the backups of such a host. A failure does not stop an emergency.
 func (r *Run) SaveBeforeChanges(ctx context.Context) error {
 	c := r.Env.Cluster
 	if !r.Changes() || r.fresh {
 		return nil
 	}
 	departing := departingMembers(c)
-	upgrades := (len(r.Path.Stops) > 0 || c.StartsAdoption()) && engine.Steps(r.Planned) > 0
-	deletes := (len(departing) > 0 || r.Intent.Remove.Purge) && r.Intent.Command != command.Restore
-	if upgrades || deletes {
+	requested := r.Intent.NeedsSnapshot != nil && r.Intent.NeedsSnapshot(c)
+	required := (len(r.Path.Stops) > 0 || requested) && engine.Steps(r.Planned) > 0
+	deletes := (len(departing) > 0 || r.Intent.Remove.Purge) && !r.Intent.Unprotected
+	if required || deletes {
 		switch err := r.saveSnapshot(ctx); {
-		case err == nil && upgrades:
+		case err == nil && required && !requested:
 			r.markUpgrade(ctx)
 		case err == nil:
 		case c.Inventory.ExternalEtcd: // Its administrator may forbid snapshots.
 			r.Screen.Warn("backup", "the external etcd was not backed up", err)
-		case r.State.Emergency && !upgrades:
+		case r.State.Emergency && !required:
 			r.Screen.Warn("backup", "continuing without a new snapshot", err)
 		default:
 			return err
@@ -85,7 +85,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 
 // markUpgrade records in etcd that an upgrade has started.
 func (r *Run) markUpgrade(ctx context.Context) {
-	if c := r.Env.Cluster; c.StartsAdoption() || c.Inventory.ExternalEtcd {
+	if r.Env.Cluster.Inventory.ExternalEtcd {
 		return
 	}
 	if err := backup.MarkUpgrade(ctx, r.Env.Clients); err != nil {

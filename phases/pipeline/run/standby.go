@@ -19,16 +19,15 @@ import (
 // AutoscaledKind is the kind of the changes that concern the autoscaler's hosts.
 const AutoscaledKind = "autoscaled host"
 
-// scales reports whether a run deals with the autoscaler. A restore leaves that to the run that follows it, and hosts are
-// not stopped while an adoption can be rolled back.
-func scales(c *cluster.Model) bool {
-	return (c.Scaling != nil || c.HasAutoscaler()) && c.Restore == nil && c.Adoption == nil && c.AdoptionStep == 0
+// scales reports whether a run deals with the autoscaler. Hosts are not stopped while an adoption can be rolled back.
+func (r *Run) scales(c *cluster.Model) bool {
+	return (c.Scaling != nil || c.HasAutoscaler()) && !r.Intent.Wholesale && c.Adoption == nil
 }
 
 // planStandby adds the outdated autoscaled hosts to a plan. The steps of a standby host are known only after its start.
 func (r *Run) planStandby() error {
 	c := r.Model()
-	if !scales(c) || c.Scaling == nil {
+	if !r.scales(c) || c.Scaling == nil {
 		return nil
 	}
 	outdated, err := c.Outdated()
@@ -59,7 +58,7 @@ func (r *Run) planStandby() error {
 func (r *Run) noteAutoscaled(ctx context.Context) {
 	c := r.Env.Cluster
 	for _, a := range c.Spec.AutoscaledHosts() {
-		if c.Scaled(a.Name).Phase != "" || !c.Hosts[a.Name].NodeReady || r.Intent.Operation() != check.Up {
+		if c.Scaled(a.Name).Phase != "" || !c.Hosts[a.Name].NodeReady || r.Intent.operation() != check.Up {
 			continue
 		}
 		note, evicted := fmt.Sprintf("the autoscaler may drain and stop %s from now on", a.Name), sets.New[string]()
@@ -80,7 +79,7 @@ func (r *Run) noteAutoscaled(ctx context.Context) {
 
 // pauseScaling precedes the provider's changes, which may take away the autoscaler's right to start a host.
 func (r *Run) pauseScaling(ctx context.Context) error {
-	if c := r.Model(); !r.Changes() || !scales(c) || c.Scaling == nil {
+	if c := r.Model(); !r.Changes() || !r.scales(c) || c.Scaling == nil {
 		return nil
 	}
 	if err := r.Reconnect(); err != nil {

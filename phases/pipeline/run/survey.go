@@ -9,7 +9,6 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/salvage"
 	"clusterctl/phases/model/survey"
 	"clusterctl/phases/pipeline/session"
@@ -21,8 +20,8 @@ import (
 func (r *Run) Survey(ctx context.Context, absent map[string]cluster.HostCondition) (cluster.Snapshot, error) {
 	e := r.Env
 	seen, err := survey.Collect(ctx, e.Clients, survey.Options{
-		Absent: absent, Vitals: r.Intent.Command == command.Doctor, Parallel: r.Parallel, Bundle: r.binaries,
-		Partial: r.Intent.WithoutBundle && r.Intent.Command != command.Adopt && r.Intent.Command != command.Down,
+		Absent: absent, Vitals: r.Intent.Diagnostic, Parallel: r.Parallel, Bundle: r.binaries,
+		Partial: r.Intent.WithoutBundle && !r.Intent.FullSurvey,
 		Wants:   func(c *cluster.Model) ([]resource.Resource, error) { return engine.Wants(c, e.Runbook) },
 	})
 	if err != nil {
@@ -70,11 +69,11 @@ func (r *Run) SurveyLocked(ctx context.Context, absent map[string]cluster.HostCo
 
 // RestoreEvidence returns a surveyed model if the state records an unfinished restore, which only the hosts can judge.
 // Otherwise, or if the survey fails, it returns nil.
-func RestoreEvidence(ctx context.Context, s session.Session, c command.Command) (model *cluster.Model) {
+func RestoreEvidence(ctx context.Context, s session.Session, intent Intent) (model *cluster.Model) {
 	if id, _, _ := s.State.Identity(); id.Restore == nil {
 		return nil
 	}
-	_ = Connect(ctx, s, Intent{Command: c}, func(r *Run) error {
+	_ = Connect(ctx, s, intent, func(r *Run) error {
 		_, err := r.Survey(ctx, nil)
 		if err == nil {
 			model = r.Env.Cluster
@@ -84,12 +83,11 @@ func RestoreEvidence(ctx context.Context, s session.Session, c command.Command) 
 	return model
 }
 
-// compareKeys refuses a state whose keys belong to no CA that the control planes trust. A restore, a revocation and
-// a recovery of certificates only warn, because the hosts may be what is wrong.
+// compareKeys refuses a state whose keys belong to no CA that the control planes trust, unless the run overwrites the CAs.
 func (r *Run) compareKeys(model *cluster.Model, seen cluster.Snapshot) error {
-	switch foreign, c := cluster.ForeignKeys(model, seen.Reports), r.Intent.Command; {
-	case foreign == nil, r.State.Unpacked() && c == command.Restore: // The restore authenticates such a state itself.
-	case c != command.Restore && c != command.Revoke && c != command.RecoverCerts:
+	switch foreign := cluster.ForeignKeys(model, seen.Reports); {
+	case foreign == nil, r.Intent.OverwritesCAs && r.State.Unpacked(): // The workflow that has unpacked a state authenticates it.
+	case !r.Intent.OverwritesCAs:
 		return foreign
 	default:
 		r.Warnf("certificates", "%s; this command installs the state's CAs", foreign.Problem())
@@ -110,7 +108,7 @@ func (r *Run) keepEncryptionKeys(ctx context.Context) error {
 	if len(rewritten) == 0 || !c.Secrets.LacksEncryptionKey(salvage.CurrentOf(ctx, c, rewritten, r.Env.Hosts).Salvage) {
 		return nil
 	}
-	if !r.State.Emergency {
+	if !r.emergency() {
 		return &cluster.DivergedError{}
 	}
 	r.Notef("this run deletes an encryption key that is not in the state, so Secrets that it encrypted become unreadable; it is in %s on a control-plane host", kubernetes.EncryptionPath)

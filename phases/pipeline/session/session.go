@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/backup"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/engine/rekey"
 	"clusterctl/phases/report/redact"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision"
@@ -55,6 +56,8 @@ type Session struct {
 	Allow      []ImpactKind // limits the impact of the command; nil allows all
 	Report     *Report      // may be nil
 	Approval   *Approval    // if it is nil, a confirmation covers any impact of the later runs
+	// LoginKey is shared by the runs of a command that replaces keys. It may be nil.
+	LoginKey *rekey.LoginKeyChange
 
 	// These fields describe the command in the locks and in the journal.
 	Invocation string         // such as "up --phase os"

@@ -13,7 +13,9 @@ import (
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
+	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/pending"
+	"clusterctl/phases/model/scope"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
@@ -41,7 +43,8 @@ func Adopt(ctx context.Context, s session.Session) (*run.Result, error) {
 
 func conversion(s session.Session) run.Intent {
 	return run.Intent{
-		Command: command.Adopt, Adoption: cluster.Convert, Runbook: phases.Adopt(),
+		Command: command.Adopt, ScopeRow: scope.Create, Runbook: phases.Adopt(), Wholesale: true, FullSurvey: true,
+		Inputs: atStep(cluster.Convert, nil), NeedsSnapshot: (*cluster.Model).StartsAdoption,
 		Question: fmt.Sprintf("Take over cluster %q from kubeadm?", s.Name()),
 		Notes: remedy.Notes(
 			"the adoption starts with an etcd snapshot; pods keep running, and each host keeps its containerd until the adoption is finalized",
@@ -58,13 +61,13 @@ func Finalize(ctx context.Context, s session.Session) (*run.Result, error) {
 		return nil, err
 	}
 	return run.Reconcile(ctx, s, run.Intent{
-		Command: command.Adopt, Adoption: cluster.Finalize, Runbook: phases.Finalize(),
+		Command: command.Adopt, Runbook: phases.Finalize(), Primary: true, Wholesale: true, Inputs: atStep(cluster.Finalize, nil),
 		Question: fmt.Sprintf("Finalize the adoption of cluster %q? It cannot return to kubeadm afterwards.", s.Name()),
 		Notes: remedy.Notes(
 			"each component restarts without kubeadm's files before they are deleted; with one control-plane host, the API is down while etcd and the API server restart",
 			"your own static pods restart, because they move to clusterctl's directory",
 		),
-		Check: compareBeforeFinalizing, Complete: recording(func(state.Adoption) *state.Adoption { return nil }),
+		Review: compareBeforeFinalizing, Complete: recording(func(state.Adoption) *state.Adoption { return nil }),
 	})
 }
 
@@ -81,11 +84,13 @@ func RollBack(ctx context.Context, s session.Session) (backups string, err error
 	if err := requireStage(s, id, "roll back the adoption", state.Converting, state.Converted, state.RollingBack); err != nil {
 		return "", err
 	}
+	s.State.Emergency = true
 	r, err := run.Inspect(ctx, s, run.Intent{
-		Command: command.Adopt, Adoption: cluster.RollBack, Runbook: phases.RollBack(), WithoutBundle: true,
+		Command: command.Adopt, Runbook: phases.RollBack(), Operation: check.RollBack,
+		Wholesale: true, WithoutBundle: true, FullSurvey: true, Inputs: atStep(cluster.RollBack, nil),
 		Question: fmt.Sprintf("Return cluster %q to kubeadm?", s.Name()),
 		Notes:    remedy.Notes("at the end, clusterctl deletes its role bindings, its node labels and the cluster state; it keeps the state's etcd backups"),
-		Check:    noteCreatedObjects,
+		Review:   noteCreatedObjects,
 		Complete: func(ctx context.Context, r *run.Run) (_ *run.Result, err error) {
 			if len(r.Skipped) > 0 {
 				return nil, nil
@@ -104,6 +109,11 @@ func RollBack(ctx context.Context, s session.Session) (backups string, err error
 		err = errors.Join(err, remedy.With(errors.New("the rollback is unfinished"), pending.CloseAdoption(*now.Adoption, s.Spec.Path)))
 	}
 	return backups, err
+}
+
+// atStep tells the model which step of the adoption a run takes. running is the cluster that the first run imports, or nil.
+func atStep(step cluster.AdoptionStep, running *cluster.Import) func(*inputs.Sources) {
+	return func(src *inputs.Sources) { src.Request.AdoptionStep, src.Import = step, running }
 }
 
 // requireStage refuses a command unless the adoption is at one of the stages.

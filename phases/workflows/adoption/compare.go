@@ -62,8 +62,8 @@ func readKubeadm(ctx context.Context, s session.Session, intent *run.Intent) err
 	if refusal := finding.Verdict(intent.Findings); refusal != nil {
 		return errors.Join(s.Operator.ShowFindings(intent.Findings), refusal)
 	}
-	intent.Import = result.ImportFor(s.Spec, inv)
-	intent.Check = func(_ context.Context, r *run.Run) ([]finding.Finding, error) {
+	intent.Inputs = atStep(cluster.Convert, result.ImportFor(s.Spec, inv))
+	intent.Review = func(_ context.Context, r *run.Run) ([]finding.Finding, error) {
 		return result.Differences(nodesOf(r.Env.Cluster))
 	}
 	complete := intent.Complete

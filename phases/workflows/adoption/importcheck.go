@@ -33,7 +33,7 @@ func CheckImport(ctx context.Context, s session.Session, imported kubeadm.Result
 		return nil, err
 	}
 	intent := conversion(s)
-	intent.Import, intent.Findings = imported.ImportFor(s.Spec, inv), imported.Compare(s.Spec, inv, texts)
+	intent.Inputs, intent.Findings = atStep(cluster.Convert, imported.ImportFor(s.Spec, inv)), imported.Compare(s.Spec, inv, texts)
 	r, err := run.Inspect(ctx, s, intent, check.Import)
 	if err == nil {
 		r.Close()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"clusterctl/phases"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/teardown"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
@@ -73,7 +74,7 @@ func remove(ctx context.Context, l *session.Locked, options Options) (err error)
 	if l.Spec.Spec.Provider.MakesHosts() {
 		err = screen.Phase("hosts", "removed with all data", func() error { return destroy(ctx, l.Session, screen) })
 	} else {
-		err = run.Connect(ctx, l.Session, run.Intent{Command: command.Down, Runbook: phases.Down()}, func(r *run.Run) error {
+		err = run.Connect(ctx, l.Session, intent(phases.Down()), func(r *run.Run) error {
 			r.Lock, r.Screen = l, screen
 			return cleanUp(ctx, r, options.Forget)
 		})
@@ -128,4 +129,9 @@ func warnOfLeftovers(dir *state.Dir, screen *session.Screen) {
 	for _, text := range created {
 		screen.Warn("hosts", fmt.Sprintf("%s might be left behind; %s", text, remedy.Do("delete it in the cloud if it still exists")), nil)
 	}
+}
+
+// intent returns the intent of a run that treats the whole cluster as removed.
+func intent(runbook []engine.Phase) run.Intent {
+	return run.Intent{Command: command.Down, Runbook: runbook, FullSurvey: true, Inputs: func(src *inputs.Sources) { src.Request.Teardown = true }}
 }

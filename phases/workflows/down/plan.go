@@ -8,7 +8,6 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/engine/teardown"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/pipeline/session"
@@ -43,7 +42,7 @@ func planDeletion(ctx context.Context, s session.Session) (session.Plan, error) 
 	} else if len(backups) > 0 {
 		held += fmt.Sprintf(", etcd backups: %d", len(backups))
 	}
-	unlisted := run.Connect(ctx, s, run.Intent{Command: command.Down}, func(r *run.Run) error {
+	unlisted := run.Connect(ctx, s, intent(nil), func(r *run.Run) error {
 		ctx, cancel := timescale.WithTimeout(ctx, claimsTimeout)
 		defer cancel()
 		claims, err := teardown.Claims(ctx, r.Env.Kube)

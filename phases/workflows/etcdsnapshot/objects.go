@@ -117,7 +117,7 @@ func Import(ctx context.Context, s session.Session, path string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := s.Admit(run.RestoreEvidence(ctx, s, command.Import), command.Import); err != nil {
+	if err := s.Admit(run.RestoreEvidence(ctx, s, run.Intent{}), command.Import); err != nil {
 		return 0, err
 	}
 	if err := s.MayStart(func() (session.Plan, error) { return importPlan(s.Name(), objects), nil }); err != nil {

@@ -79,30 +79,32 @@ var errStateAhead = errors.New("the state has newer keys than the hosts")
 
 // readHosts returns the hosts, and an intent with their keys. stored is nil if the state is lost.
 func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (intent run.Intent, inv inventory.Inventory, err error) {
-	intent.Command = command.RecoverState
 	if inv, err = existingHosts(ctx, s); err != nil {
 		return intent, inv, err
 	}
 	pool := host.NewPool(inv, s.Login)
 	defer func() { _ = pool.Close() }()
-	if intent.Salvage, err = salvage.Read(ctx, s.Name(), inv, pool, s.Parallel); err != nil {
+	running, err := salvage.Read(ctx, s.Name(), inv, pool, s.Parallel)
+	if err != nil {
 		err = fmt.Errorf("cannot recover the state: %w", err)
 		if errors.Is(err, fs.ErrNotExist) && s.Spec.Spec.Provider.MakesHosts() {
 			err = remedy.With(err, remedy.Do("the hosts have no copy of a generated SSH key").Then("if the spec has no keyPath, restore %s from a backup", filepath.Join(s.State.Path(), "ssh")))
 		}
 		return intent, inv, err
 	}
-	switch keys := &intent.Salvage.Keys; {
-	case stored == nil && len(intent.Salvage.MayHaveData) > 0 && !s.Spec.Spec.Provider.MakesHosts(): // A provider knows all its machines.
+	intent = rotate.Intent(command.RecoverState)
+	intent.Inputs = func(src *inputs.Sources) { src.Salvage = running }
+	switch keys := &running.Keys; {
+	case stored == nil && len(running.MayHaveData) > 0 && !s.Spec.Spec.Provider.MakesHosts(): // A provider knows all its machines.
 		found := []finding.Finding{{Check: finding.StaleState, Severity: finding.SeverityError,
-			Message: fmt.Sprintf("no etcd data was found on the spec's hosts, and the spec lacks control-plane hosts that may have it (%s)", strings.Join(intent.Salvage.MayHaveData, ", ")),
+			Message: fmt.Sprintf("no etcd data was found on the spec's hosts, and the spec lacks control-plane hosts that may have it (%s)", strings.Join(running.MayHaveData, ", ")),
 			Remedy:  remedy.Do("list those hosts in the spec, even if they are lost, and recover the state again")}}
 		return intent, inv, cmp.Or(s.Operator.ShowFindings(found), finding.Verdict(found))
 	case stored == nil:
 	case keys.ClusterUID == stored.ClusterUID() && (keys.Turns > stored.Turns() || stored.LacksEncryptionKey(*keys)):
 		keys.Outdated, keys.Turns = stored, max(keys.Turns, stored.Turns())
-		intent.Salvage.Notes[0] = "the state is outdated; its encryption keys stay available for older backups, and a copy of it is kept in " + s.State.CopyPath(stored.Turns())
-	case keys.Turns == stored.Turns() && missedRestore(s.State, intent.Salvage.Identity):
+		running.Notes[0] = "the state is outdated; its encryption keys stay available for older backups, and a copy of it is kept in " + s.State.CopyPath(stored.Turns())
+	case keys.Turns == stored.Turns() && missedRestore(s.State, running.Identity):
 		intent.Question = "Record the hosts' etcd cluster in the state?"
 		intent.Notes = remedy.Notes("the state is from before a restore; its keys stay unchanged, and a copy of it is kept in " + s.State.CopyPath(stored.Turns()))
 		return intent, inv, nil
@@ -112,7 +114,7 @@ func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (int
 		return intent, inv, errStateAhead
 	}
 	intent.Question = fmt.Sprintf("Save the rebuilt state of cluster %q?", s.Name())
-	intent.Notes = append(remedy.Notes(intent.Salvage.Notes...), remedy.Problemf("further runs apply the spec, switch to any new etcd and front-proxy CAs, and restart the control plane").
+	intent.Notes = append(remedy.Notes(running.Notes...), remedy.Problemf("further runs apply the spec, switch to any new etcd and front-proxy CAs, and restart the control plane").
 		With(remedy.Do("afterwards, take a backup").Run("clusterctl", "etcd", "backup", s.Spec.Path)))
 	return intent, inv, nil
 }

@@ -37,7 +37,7 @@ func replacedHostIsHealthy(ctx context.Context, s session.Session) bool {
 	if err != nil || begun.Host == "" {
 		return false
 	}
-	r, err := run.Inspect(ctx, s, retirement(s, run.Intent{Command: command.ReplaceOutdated, Installs: begun.Host}, Request{Host: begun.Host}), check.Blocking)
+	r, err := run.Inspect(ctx, s, retirement(s, baseIntent(command.ReplaceOutdated, nil), Request{Host: begun.Host}.replacement(s)), check.Blocking)
 	if err != nil {
 		return false
 	}
@@ -54,7 +54,7 @@ func (r rolling) outdated(ctx context.Context, roll Roll) (*run.Result, error) {
 	if err != nil || len(steps) == 0 && begun == (state.Replacement{}) {
 		return nil, err
 	}
-	if err := r.Admit(run.RestoreEvidence(ctx, r.Session, r.command), r.command); err != nil {
+	if err := r.Admit(run.RestoreEvidence(ctx, r.Session, baseIntent(r.command, nil)), r.command); err != nil {
 		return nil, err
 	}
 	if err := r.confirm(ctx, steps, "each replacement also applies the other changes in the spec, except removals and upgrades"); err != nil {
@@ -69,11 +69,12 @@ func (r rolling) outdated(ctx context.Context, roll Roll) (*run.Result, error) {
 		}
 	}
 	// The last run removes the temporary workers.
-	last := run.Intent{Command: r.command, Confirmed: len(steps) > 0, Remove: run.Removal{Allow: r.allowRemove}, Progress: &state.Replacement{Spec: r.Spec.Hash}}
+	last := baseIntent(r.command, r.allowRemove)
+	last.Confirmed, last.Begin = len(steps) > 0, recording(state.Replacement{Spec: r.Spec.Hash})
 	resumed := begun != (state.Replacement{}) && !begun.Unhealthy
 	for i, pool := range r.Spec.Spec.Workers {
 		if resumed || slices.ContainsFunc(steps, func(s rollStep) bool { return s.spec.Spec.Workers[i].Replicas > pool.Replicas }) {
-			last.Temporary = append(last.Temporary, temporaryWorker(r.Spec, pool))
+			last.Deferral.Except = append(last.Deferral.Except, temporaryWorker(r.Spec, pool))
 		}
 	}
 	result, err := r.reconcile(ctx, r.Session, last)

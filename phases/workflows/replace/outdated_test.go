@@ -72,7 +72,7 @@ func (f *fleet) run(ctx context.Context, o session.Session, intent run.Intent, r
 	if !intent.Confirmed {
 		err = errors.Join(err, o.Operator.Confirm(ctx, "single run"))
 	}
-	if err := errors.Join(err, o.State.SaveReplacement(*intent.Progress)); err != nil {
+	if err := errors.Join(err, intent.Begin(o.State)); err != nil {
 		return nil, err
 	}
 	f.runs = append(f.runs, fmt.Sprintf("%s/%d", strings.TrimPrefix(request.Host, "dev-"), len(inv.Hosts)))

@@ -31,7 +31,8 @@ type Request struct {
 // Host replaces one host in two runs under one lock. The first run takes the host out of service, and the second one
 // installs it again. The plan of the first run covers both, so the operator confirms once and no host is retired in vain.
 func Host(ctx context.Context, s session.Session, request Request) (*run.Result, error) {
-	return replaceHost(ctx, s, run.Intent{Command: command.Replace}, request)
+	s.State.Emergency = true
+	return replaceHost(ctx, s, baseIntent(command.Replace, nil), request)
 }
 
 // replaceHost is Host as a step of the command that the intent has.
@@ -39,7 +40,7 @@ func replaceHost(ctx context.Context, s session.Session, intent run.Intent, requ
 	if _, err := s.Keys(); err != nil {
 		return nil, err
 	}
-	intent.Installs, intent.Remove.Allow = request.Host, request.AllowRemove
+	intent.Target, intent.Remove.Allow = request.Host, request.AllowRemove
 	if request.repair != nil {
 		intent.Skip = request.repair.skip
 	}
@@ -65,25 +66,15 @@ func replaceHost(ctx context.Context, s session.Session, intent run.Intent, requ
 	return r.Execute(ctx)
 }
 
-// retirement returns the intent of the first run, from that of the second.
-func retirement(s session.Session, intent run.Intent, request Request) run.Intent {
-	_, canDelete := s.Provider.(provision.Discarder)
-	intent.Replace = cluster.Replacement{Host: request.Host, Force: request.Force, CanDeleteMachine: canDelete,
-		Failed: canDelete && request.repair != nil && request.Force, Gone: request.repair != nil && request.repair.deleted}
-	intent.Runbook = append(phases.Retire(), phases.Up()...)
-	intent.Question = fmt.Sprintf("Replace %s in cluster %q?", request.Host, s.Name())
-	return intent
-}
-
 // planRetirement plans the first run. If the provider can recreate an unreachable machine, it plans again to delete it.
 func planRetirement(ctx context.Context, s session.Session, intent run.Intent, request Request) (*run.Run, error) {
-	intent = retirement(s, intent, request)
-	r, err := run.Inspect(ctx, s, intent, check.Plan)
+	replacement := request.replacement(s)
+	r, err := run.Inspect(ctx, s, retirement(s, intent, replacement), check.Plan)
 	if err != nil {
 		return nil, err
 	}
 	condition := r.Condition(request.Host)
-	if failed := condition.Unreachable() || condition == cluster.Standby && !isHealthy(r); !failed || !intent.Replace.CanDeleteMachine {
+	if failed := condition.Unreachable() || condition == cluster.Standby && !isHealthy(r); !failed || !replacement.CanDeleteMachine {
 		return r, nil
 	}
 	r.Close()
@@ -91,8 +82,8 @@ func planRetirement(ctx context.Context, s session.Session, intent run.Intent, r
 	if err != nil {
 		return nil, err
 	}
-	intent.Replace.Failed, intent.Replace.Gone = true, len(deleted) > 0
-	return run.Inspect(ctx, r.Session, intent, check.Plan)
+	replacement.Failed, replacement.Gone = true, len(deleted) > 0
+	return run.Inspect(ctx, r.Session, retirement(s, intent, replacement), check.Plan)
 }
 
 // retire repeats the checks, takes the host out of service, and deletes its machine if the provider recreates it.
@@ -128,8 +119,9 @@ func retire(ctx context.Context, r *run.Run, request Request) error {
 
 // reinstall plans the second run from a new survey, applies it, and tests the new host.
 func reinstall(ctx context.Context, retired *run.Run, intent run.Intent) (*run.Result, error) {
+	intent.Machines = func(r *run.Run) { keepMachinesExcept(r, "") }
 	intent.Complete = func(ctx context.Context, r *run.Run) (*run.Result, error) {
-		if err := gate.TestNewHost(ctx, engine.Rollout{Env: r.Env, Phase: "verify", Events: r.Screen}, intent.Installs); err != nil {
+		if err := gate.TestNewHost(ctx, engine.Rollout{Env: r.Env, Phase: "verify", Events: r.Screen}, intent.Target); err != nil {
 			return nil, err
 		}
 		return run.Complete(ctx, r)
@@ -140,7 +132,9 @@ func reinstall(ctx context.Context, retired *run.Run, intent run.Intent) (*run.R
 		err = r.Permitted()
 	}
 	if err != nil {
-		return nil, remedy.AfterChange(intent.Installs+" is out of service, and is not installed again", err)
+		return nil, remedy.AfterChange(intent.Target+" is out of service, and is not installed again", err)
 	}
+	retired.Lock.Deadline = engine.Deadline{}          // The host is out of service until this run ends.
+	retired.Absent[intent.Target] = cluster.NotCreated // All steps of its installation are confirmed.
 	return r.Continue(ctx, retired)
 }

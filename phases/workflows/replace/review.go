@@ -77,9 +77,9 @@ func refuseDuplicateMember(ctx context.Context, members etcdapi.Members) error {
 
 // isHealthy reports whether the host that a run retires responds and matches the spec, and --force is not set.
 func isHealthy(r *run.Run) bool {
-	c, name := r.Model(), r.Intent.Replace.Host
+	c, name := r.Model(), r.Intent.Target
 	switch {
-	case r.Intent.Replace.Force:
+	case c.Replace.Force:
 		return false
 	case r.Condition(name) == cluster.Standby:
 		return c.Scaled(name).Failure == ""

@@ -91,9 +91,11 @@ func (r rolling) impact(steps []rollStep) *session.Impact {
 // runStep applies a confirmed step. Its run records the step, so that an interrupted command repeats it.
 func (r rolling) runStep(ctx context.Context, step rollStep, request Request) (*run.Result, error) {
 	request.Host, request.AllowRemove = step.change.Name, r.allowRemove
-	progress := &state.Replacement{Host: request.Host, Spec: r.Spec.Hash, Zone: step.zone, Unhealthy: request.repair != nil}
+	intent := baseIntent(r.command, r.allowRemove)
+	intent.Confirmed = true
+	intent.Begin = recording(state.Replacement{Host: request.Host, Spec: r.Spec.Hash, Zone: step.zone, Unhealthy: request.repair != nil})
 	r.Spec = step.spec
-	result, err := r.replace(ctx, r.Session, run.Intent{Command: r.command, Confirmed: true, Progress: progress}, request)
+	result, err := r.replace(ctx, r.Session, intent, request)
 	if err != nil {
 		return nil, fmt.Errorf("cannot %s %s: %w", step.change.Verb, request.Host, err)
 	}

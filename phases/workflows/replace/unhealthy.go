@@ -31,6 +31,7 @@ func Unhealthy(ctx context.Context, s session.Session, notReadyFor time.Duration
 	if _, err := s.Keys(); err != nil {
 		return nil, err
 	}
+	s.State.Emergency = true
 	r := newRolling(s, command.Replace, allowRemove)
 	return r.unhealthy(ctx, func() (diagnosis, error) { return r.diagnose(ctx, notReadyFor) })
 }
@@ -75,7 +76,7 @@ func (r rolling) unhealthy(ctx context.Context, diagnose func() (diagnosis, erro
 
 // diagnose plans like up and finds the workers with a problem. It returns an error if a repair is due but not safe.
 func (r rolling) diagnose(ctx context.Context, notReadyFor time.Duration) (diagnosis, error) {
-	plan, err := run.Inspect(ctx, r.Session, run.Intent{Command: r.command, Remove: run.Removal{Allow: r.allowRemove}}, check.Blocking)
+	plan, err := run.Inspect(ctx, r.Session, baseIntent(r.command, r.allowRemove), check.Blocking)
 	if err != nil {
 		return diagnosis{}, err
 	}

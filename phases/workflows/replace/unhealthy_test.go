@@ -182,7 +182,7 @@ func TestReplaceUnhealthySparesAWorkerThatRecoversDuringThePrompt(t *testing.T) 
 	failure := workflowtest.ErrNo
 	r := newRolling(o, command.Replace, nil)
 	r.replace = func(_ context.Context, s session.Session, intent run.Intent, request Request) (*run.Result, error) {
-		if err := s.State.SaveReplacement(*intent.Progress); err != nil {
+		if err := intent.Begin(s.State); err != nil {
 			return nil, err
 		}
 		runs = append(runs, fmt.Sprint(request.Host, " in ", s.Spec.Spec.Provider.AWS.NewZones[request.Host], " without ", request.repair.skip))

@@ -10,7 +10,6 @@ import (
 
 	"clusterctl/phases/backup"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision/remedy"
@@ -34,7 +33,7 @@ func chooseNewer(ctx context.Context, r *run.Run, sources backup.Sources, local 
 	if err != nil {
 		return err
 	}
-	if begun := id.Restore; begun != nil && begun.SHA256 == r.Intent.Backup.SHA256 { // That restore has settled the choice.
+	if begun := id.Restore; begun != nil && begun.SHA256 == r.Model().Restore.Backup.SHA256 { // That restore has settled the choice.
 		sources = slices.DeleteFunc(slices.Clone(sources), func(s backup.Source) bool {
 			return s.From == backup.Members || s.Taken.Before(time.UnixMicro(begun.Revision))
 		})
@@ -59,7 +58,7 @@ func chooseNewer(ctx context.Context, r *run.Run, sources backup.Sources, local 
 // chooseRemote offers the newest source for --from latest if this machine has no snapshot. If there is none, it returns cause.
 func chooseRemote(ctx context.Context, s session.Session, options Options, cause error) error {
 	var sources backup.Sources
-	err := run.Connect(ctx, s, run.Intent{Command: command.Restore}, func(r *run.Run) error {
+	err := run.Connect(ctx, s, baseIntent(nil), func(r *run.Run) error {
 		sources = r.Backups().Sources(ctx, r.Env.Clients)
 		return nil
 	})

@@ -45,7 +45,8 @@ func TestOperatorChoosesBetweenLatestAndNewerData(t *testing.T) {
 		if err := s.State.SaveIdentity(id); err != nil {
 			t.Fatal(err)
 		}
-		r := &run.Run{Session: s, Intent: run.Intent{Backup: &cluster.Backup{SHA256: "local"}}}
+		r := &run.Run{Session: s}
+		r.Prepared.Cluster = &cluster.Model{Restore: &cluster.Restore{Backup: cluster.Backup{SHA256: "local"}}}
 		sources := backup.Sources{{Backup: retention.Backup{Revision: tt.revision, Taken: taken}, From: "cp-1:latest"}}
 		got, err := "", chooseNewer(t.Context(), r, sources, local, Options{Source: etcdsnapshot.Source{From: tt.from}})
 		if other, chosen := errors.AsType[*otherSource](err); chosen {

@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/phases/backup"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/pipeline/session"
@@ -29,7 +28,7 @@ func describeRisks(ctx context.Context, r *run.Run, sources backup.Sources, kept
 	for _, newer := range sources.Newer(r.Spec.Path, options.From, kept) {
 		r.Findings = append(r.Findings, finding.Finding{Check: "etcd-members", Code: "newer-data", Severity: finding.SeverityWarning, Message: newer.Cause, Remedy: newer.Steps})
 	}
-	records, _ := r.Records(run.RestoreEvidence(ctx, r.Session, command.Restore))    // The plan reports an unreadable journal.
+	records, _ := r.Records(run.RestoreEvidence(ctx, r.Session, baseIntent(nil)))    // The plan reports an unreadable journal.
 	if op, ok := pending.Find(pending.List(records), pending.UnappliedRestore); ok { // The cluster has served since an interrupted restore.
 		r.Findings = append(r.Findings, op.Finding())
 	}
@@ -50,7 +49,7 @@ type objects = map[string]sets.Set[string]
 
 // listObjects returns what etcd holds, or nil if no member responds.
 func listObjects(ctx context.Context, s session.Session, isolated []string) (out objects) {
-	_ = run.Connect(ctx, s, run.Intent{Command: command.Restore, Isolated: isolated}, func(r *run.Run) error {
+	_ = run.Connect(ctx, s, baseIntent(isolated), func(r *run.Run) error {
 		out = backup.Objects(ctx, r.Env.Clients)
 		return nil
 	})

@@ -5,21 +5,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
-	"clusterctl/phases"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/checks/preflight"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/command"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/salvage"
-	"clusterctl/phases/model/upgrade"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/workflows/etcdsnapshot"
-	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -45,6 +40,7 @@ func Restore(ctx context.Context, s session.Session, options Options) (*Result, 
 		return nil, err
 	}
 	s.Deadline = engine.Deadline{} // The cluster is down until the restore has finished.
+	s.State.Emergency = true
 	first, release, err := prepare(ctx, s, options)
 	if other, chosen := errors.AsType[*otherSource](err); chosen {
 		release()
@@ -72,7 +68,7 @@ func prepare(ctx context.Context, s session.Session, options Options) (first *ru
 	if err != nil {
 		return nil, release, err
 	}
-	kept, err := etcdsnapshot.Fetch(ctx, s, run.Intent{Command: command.Restore}, from)
+	kept, err := etcdsnapshot.Fetch(ctx, s, baseIntent(nil), from)
 	if err != nil {
 		return nil, release, err
 	}
@@ -92,7 +88,7 @@ func prepare(ctx context.Context, s session.Session, options Options) (first *ru
 func execute(ctx context.Context, s session.Session, first *run.Run) (*run.Result, error) {
 	s.Spec = first.Spec // It has the running version if the spec's upgrade stays pending.
 	second, before := specIntent(first), listObjects(ctx, s, first.Isolated)
-	first.Intent.Outlook = &run.Outlook{Last: &second}
+	first.Intent.Later = func(ctx context.Context, r *run.Run) *session.Impact { return r.Foresee(ctx, second) }
 	first.Notef("the backup's objects can require further changes, such as kubelet restarts or the removal of old nodes; the command then shows another plan")
 
 	// A run that returns a result has restored the data. Its error only names skipped workers, which the second run reports too.
@@ -121,10 +117,9 @@ func planData(ctx context.Context, s session.Session, kept backup.Kept, options 
 	if err := refuseNewerBackup(s.Spec, kept); err != nil {
 		return nil, err
 	}
-	r, err := run.Inspect(ctx, s, run.Intent{
-		Command: command.Restore, Runbook: phases.Restore(), Backup: snapshot, KeyChange: keys, Policy: upgrade.Request{Backup: backup.Version(kept)},
-		Question: fmt.Sprintf("Overwrite the data of cluster %q with the backup?", s.Name()), Complete: completeData,
-	}, check.Plan)
+	intent := dataIntent(s, snapshot, keys)
+	intent.Policy.Backup = backup.Version(kept)
+	r, err := run.Inspect(ctx, s, intent, check.Plan)
 	if err != nil {
 		for _, note := range keys.Notes[1:] { // The first note is the age of the backup. The others say where its keys are.
 			s.Warnf("backup", "%s", note)
@@ -146,7 +141,7 @@ func planData(ctx context.Context, s session.Session, kept backup.Kept, options 
 func encryptionKeys(ctx context.Context, s session.Session, kept backup.Kept) (inputs.KeyChange, error) {
 	store := s.Backups()
 	store.HostKeys = func() (keys salvage.Keys) {
-		err := run.Connect(ctx, s, run.Intent{Command: command.Restore}, func(r *run.Run) error {
+		err := run.Connect(ctx, s, baseIntent(nil), func(r *run.Run) error {
 			keys = backup.HostKeys(ctx, r.Env.Clients)
 			return nil
 		})
@@ -165,17 +160,4 @@ func completeData(ctx context.Context, r *run.Run) (*run.Result, error) {
 		return nil, err
 	}
 	return &run.Result{}, nil
-}
-
-// specIntent returns the intent of the second run. It must be derived before the first run changes the cluster, because the
-// restored data shows neither the isolated workers nor the previous versions.
-func specIntent(first *run.Run) run.Intent {
-	out := run.Intent{Command: command.Restore, Confirmed: true, Isolated: first.Isolated}
-	out.Policy.Older = first.Path.Restored // The bundle of the backup's version may have an older container runtime.
-	for _, l := range first.Model().Leaving {
-		if l.Host.Role != inventory.Worker { // It needs no consent, because it is no longer an etcd member.
-			out.Remove.Allow = append(out.Remove.Allow, l.Host.Name)
-		}
-	}
-	return out
 }

@@ -20,16 +20,16 @@ import (
 	"clusterctl/provision/prose"
 )
 
-// replacePods implements rotation.Rotator.ReplacePods.
+// replacePods implements rekey.Rotator.ReplacePods.
 func (w *Workflow) replacePods(ctx context.Context, pods map[string][]types.UID, to event.Sink) error {
 	return run.Connect(ctx, w.Session, w.intent, func(r *run.Run) error {
 		return disrupt(ctx, r, to, func(ctx context.Context, _ *session.Locked) error { return r.Env.ReplacePods(ctx, "pods", pods, to) })
 	})
 }
 
-// renewAgentTokens implements rotation.Rotator.RenewAgentTokens. An agent on a node that is down copies a new token when it starts.
+// renewAgentTokens implements rekey.Rotator.RenewAgentTokens. An agent on a node that is down copies a new token when it starts.
 func (w *Workflow) renewAgentTokens(ctx context.Context, since time.Time, confirmed bool) error {
-	if w.intent.Leaked != "" { // A revocation has restarted the pods, or names them.
+	if w.leaked != "" { // A revocation has restarted the pods, or names them.
 		return nil
 	}
 	agent := w.Spec.Spec.Network.Agent()

@@ -46,6 +46,9 @@ func (w *Workflow) specIsApplied(ctx context.Context) bool {
 		return false
 	}
 	defer r.Close()
+	if r.ForcedUpgrade != nil {
+		return false
+	}
 	for s := range engine.Each(r.Planned) {
 		if s.Verb != plan.Check && !run.RenewsCertificate(s) {
 			return false
@@ -105,7 +108,7 @@ func planReissue(ctx context.Context, r *run.Run) error {
 			r.Skip(h.Name, stranger)
 		}
 	}
-	r.Notes = remedy.Notes(r.Intent.KeyChange.Notes...)
+	r.Notes = r.Intent.Notes
 	r.Planned, err = engine.Plan(r.Model(), r.Intent.Runbook, c.Facts)
 	r.ReportPlan()
 	return err

@@ -28,6 +28,9 @@ import (
 	"clusterctl/provision/spec"
 )
 
+// leakedState is the value of --leaked that covers the SSH keys.
+const leakedState = "state"
+
 // Revoke replaces the materials behind a leaked credential. It completes without unreachable workers, and without the
 // pods that it cannot restart. Until it has completed, the state records that the credential may still work.
 func Revoke(ctx context.Context, s session.Session, leaked string, materials []pki.Material) (*run.Result, error) {
@@ -40,14 +43,14 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	s.SkipChecks = append(slices.Clone(s.SkipChecks), spec.WorkloadsCheck) // A pod without API access may never become ready.
 	w := New(s, command.Revoke)
 	w.intent.Isolated = w.awaitIsolatedWorkers(ctx)
-	w.intent.Leaked = leaked
+	w.leaked, w.LoginKey.Leaked = leaked, leaked == leakedState
 	if materials, err = lockingOutRemovedServers(s, materials); err != nil {
 		return nil, err
 	}
 	if materials, err = w.stages.Managed(materials); err != nil {
 		return nil, err
 	}
-	if w.intent.LeakedKeys, err = w.keysToRevoke(stored, materials); err != nil {
+	if w.leakedKeys, err = w.keysToRevoke(stored, materials); err != nil {
 		return nil, err
 	}
 	if err := w.foreseeRevocation(ctx, stored, materials); err != nil {
@@ -57,12 +60,12 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	for _, text := range w.lostAccess {
 		s.Advise("pods", text)
 	}
-	if err == nil && leaked == run.LeakedState {
+	if err == nil && leaked == leakedState {
 		s.Advise("certificates", remedy.Problemf("the leaked state gave access to more than clusterctl can replace").With(remedy.Do("change the credentials in your Secrets, in userData and in files on the hosts, such as those of registries, buckets, webhooks and an external etcd").
 			Then("delete older backups and copies of the state").
 			Then("if an age key has leaked, replace its recipient and revoke again").
 			Then("replace any host that an intruder may have changed")))
-		err = w.intent.LoginKey.RequireRevoked(s.State)
+		err = w.requireRevokedLoginKeys()
 	}
 	if err != nil {
 		err = w.explainFailure(ctx, err)
@@ -70,6 +73,19 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 		err = w.closeRevocation()
 	}
 	return w.Result, cmp.Or(err, w.BackUpKeys(ctx))
+}
+
+// requireRevokedLoginKeys fails unless the command has replaced the SSH keys of a state everywhere.
+func (w *Workflow) requireRevokedLoginKeys() error {
+	revoked, err := run.RevokedLoginKeys(w.State)
+	if err := errors.Join(w.LoginKey.Failure, err); err != nil {
+		return fmt.Errorf("cannot replace the SSH keys of the state: %v", err)
+	}
+	if len(revoked) == 0 {
+		return nil
+	}
+	return remedy.With(fmt.Errorf("the cluster's keys are replaced, but the leaked SSH key may still be accepted by %s", strings.Join(w.LoginKey.Remaining(), ", ")),
+		remedy.Do("repair these hosts, or remove them from the spec"))
 }
 
 // nodeGracePeriod exceeds the time for which Kubernetes reports a silent node as Ready by default.
@@ -136,9 +152,9 @@ func (w *Workflow) keysToRevoke(stored *pki.Secrets, materials []pki.Material) (
 	if err != nil {
 		return nil, err
 	}
-	recorded := leakedKeys(id.LeakedKeys[w.intent.Leaked])
+	recorded := leakedKeys(id.LeakedKeys[w.leaked])
 	resumes := len(recorded) > 0 && slices.ContainsFunc(materials, func(m pki.Material) bool { return recorded.open(stored, m) })
-	if resumes && w.intent.Leaked == run.LeakedState { // An SSH key that a host still accepts may have read the new keys.
+	if resumes && w.leaked == leakedState { // An SSH key that a host still accepts may have read the new keys.
 		revoked, err := sshkey.Revoked(provision.LoginKeyPath(w.State.Path()))
 		resumes = err == nil && len(revoked) == 0
 	}
@@ -156,7 +172,7 @@ func (w *Workflow) keysToRevoke(stored *pki.Secrets, materials []pki.Material) (
 
 // foreseeRevocation records what is left to do, and which pods may lose access to the API.
 func (w *Workflow) foreseeRevocation(ctx context.Context, stored *pki.Secrets, materials []pki.Material) error {
-	leaked, request := leakedKeys(w.intent.LeakedKeys), rekey.Request{RestartPods: true, Revokes: true}
+	leaked, request := w.leakedKeys, rekey.Request{RestartPods: true, Revokes: true}
 	for _, m := range materials {
 		if !leaked.open(stored, m) {
 			continue
@@ -169,13 +185,13 @@ func (w *Workflow) foreseeRevocation(ctx context.Context, stored *pki.Secrets, m
 	if err := w.foresee(request); err != nil {
 		return err
 	}
-	if w.outlook.RestartsPods || stored.Stage(clusterCA) == pki.Switched {
-		loss := withdrawal.Withdrawal{What: "API access for pods that do not restart in time", Users: w.stages.PodsAtRisk(ctx, w.outlook.RestartsPods)}
-		if w.outlook.RestartsPods {
+	if w.outlook.restartsPods || stored.Stage(clusterCA) == pki.Switched {
+		loss := withdrawal.Withdrawal{What: "API access for pods that do not restart in time", Users: w.stages.PodsAtRisk(ctx, w.outlook.restartsPods)}
+		if w.outlook.restartsPods {
 			loss.Unseen = "which rollouts will get stuck"
 		}
 		if len(loss.Users) > 0 || loss.Unseen != "" {
-			w.outlook.Withdrawals = slices.Insert(w.outlook.Withdrawals, 0, loss)
+			w.outlook.withdrawals = slices.Insert(w.outlook.withdrawals, 0, loss)
 		}
 	}
 	return nil
@@ -203,7 +219,7 @@ func (w *Workflow) revokeDespiteStrangers(ctx context.Context, materials []pki.M
 // revoke drops the leaked keys. A rotation that was begun earlier would drop only the key before the leaked one, so it is
 // finished first. The rewrite of Secrets comes last, because a webhook or a lack of space can stop it.
 func (w *Workflow) revoke(ctx context.Context, materials []pki.Material) error {
-	leaked := leakedKeys(w.intent.LeakedKeys)
+	leaked := w.leakedKeys
 	passes := []func(*pki.Secrets, pki.Material) bool{leaked.predates, leaked.open}
 	for _, due := range passes {
 		keys, err := w.Keys()
@@ -240,7 +256,7 @@ func (w *Workflow) replaceSigners(ctx context.Context, materials []pki.Material)
 	if len(materials) == 0 {
 		return nil
 	}
-	if err := w.Advance(ctx, rekey.Request{Materials: materials, RestartPods: w.outlook.RestartsPods, AtOnce: true, Revokes: true}); err != nil {
+	if err := w.Advance(ctx, rekey.Request{Materials: materials, RestartPods: w.outlook.restartsPods, AtOnce: true, Revokes: true}); err != nil {
 		return err
 	}
 	keys, err := w.Keys()
@@ -262,11 +278,11 @@ func (w *Workflow) explainFailure(ctx context.Context, err error) error {
 	if stranger := w.refuseStrangers(ctx); errors.As(stranger, new(*remedy.RefusedError)) { // It still accepts the leaked credential.
 		err = errors.Join(err, remedy.Explain(stranger)) // A refusal's exit code would claim that nothing has changed.
 	}
-	if id, _, _ := w.State.Identity(); slices.Contains(id.Leaked, w.intent.Leaked) {
-		return errors.Join(err, remedy.Problems{pending.List(pending.Records{Spec: w.Spec.Path, Leaked: []string{w.intent.Leaked}})[0].Problem()})
+	if id, _, _ := w.State.Identity(); slices.Contains(id.Leaked, w.leaked) {
+		return errors.Join(err, remedy.Problems{pending.List(pending.Records{Spec: w.Spec.Path, Leaked: []string{w.leaked}})[0].Problem()})
 	}
 	return errors.Join(err, remedy.With(errors.New("the revocation has not started, so the leaked credential still works"),
-		remedy.Do("to try again").Run("clusterctl", "certs", "revoke", w.Spec.Path, "--leaked", w.intent.Leaked)))
+		remedy.Do("to try again").Run("clusterctl", "certs", "revoke", w.Spec.Path, "--leaked", w.leaked)))
 }
 
 // closeRevocation records that the credential no longer works, and names the workers that are locked out.
@@ -278,6 +294,6 @@ func (w *Workflow) closeRevocation() error {
 	if err != nil {
 		return err
 	}
-	id.FinishRevocation(w.intent.Leaked)
+	id.FinishRevocation(w.leaked)
 	return w.State.SaveIdentity(id)
 }

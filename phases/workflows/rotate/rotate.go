@@ -66,7 +66,9 @@ type Workflow struct {
 
 	intent           run.Intent // what all runs have in common
 	stages           *rekey.Rotator
-	outlook          *run.Outlook    // of the whole command; nil until its request is known
+	outlook          *outlook // nil until the request is known
+	leaked           string   // the credential that a revocation is for
+	leakedKeys       leakedKeys
 	certificatesOnly bool            // see reissue
 	omitted          []string        // the unreachable workers that the command succeeds without
 	lostAccess       remedy.Problems // the warnings about the pods that a revocation could not restart
@@ -74,7 +76,12 @@ type Workflow struct {
 
 // New starts the workflow of a command.
 func New(s session.Session, c command.Command) *Workflow {
-	w := &Workflow{Session: s, intent: run.Intent{Command: c, Remove: run.Removal{KeepWorkers: true}, LoginKey: new(run.LoginKey)}}
+	s.LoginKey = new(rekey.LoginKeyChange)
+	if !isPlanned(c) {
+		s.State.Emergency = true
+	}
+	w := &Workflow{Session: s, intent: Intent(c)}
+	w.intent.Inputs, w.intent.Purpose = w.inputs(nil), w.purpose
 	w.stages = &rekey.Rotator{
 		Spec: s.Spec, State: s.State, ResumesRollback: s.RepeatsUnfinishedRun("--rollback"),
 		Up: w.Stage, Inspect: w.inspect, ReplacePods: w.replacePods, RenewAgentTokens: w.renewAgentTokens, RestartFailed: s.RecordStop,
@@ -128,19 +135,23 @@ func (w *Workflow) Advance(ctx context.Context, request rekey.Request) (err erro
 // Stage applies a key change to all hosts in one run. It prompts unless confirmed is set.
 func (w *Workflow) Stage(ctx context.Context, change inputs.KeyChange, confirmed bool) (err error) {
 	intent := w.intent
-	intent.KeyChange, intent.Confirmed, w.Result = change, confirmed, nil
+	intent.Inputs, intent.Notes, intent.Confirmed, w.Result = w.inputs(change.Apply), remedy.Notes(change.Notes...), confirmed, nil
+	intent.IgnoresAddonHealth = intent.IgnoresAddonHealth || change.Apply != nil
 	if w.certificatesOnly {
 		w.Result, err = reissue(ctx, w.Session, intent)
 		return err
 	}
-	if !confirmed {
-		intent.Outlook = w.outlook
+	if !confirmed && w.outlook != nil {
+		intent.Later = w.outlook.impact
 	}
 	r, err := run.Inspect(ctx, w.Session, intent, check.Plan)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+	if why := r.ForcedUpgrade; why != nil && isPlanned(intent.Command) {
+		return remedy.With(remedy.Refuse("the rotation would also upgrade the cluster; %v", why), remedy.Do("apply the upgrade first").Run("clusterctl", "up", r.Spec.Path))
+	}
 	w.Spec = r.Spec // If this stage leaves an upgrade pending, all later ones do.
 	if w.Result, err = r.Execute(ctx); w.Result != nil {
 		w.omitted = w.Result.Omitted // An earlier stage may have missed a host that this one has updated.

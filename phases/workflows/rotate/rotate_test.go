@@ -185,7 +185,7 @@ func TestClusterCARotationPausesForNewKubeconfigs(t *testing.T) {
 		!p.Warned("give each user a new kubeconfig: clusterctl kubeconfig "+o.Spec.Path+" --user NAME; then continue the rotation: clusterctl certs rotate "+o.Spec.Path+" --ca cluster") {
 		t.Errorf("stage %q, %v, %v, events %+v", stage, err, unknown, p.Events)
 	}
-	if v, err := run.Inspect(t.Context(), o, run.Intent{Command: command.Up}, check.Plan); err != nil || !strings.Contains(v.Notes.Error(), "a rotation is not finished (cluster CA); to finish it: clusterctl certs rotate "+o.Spec.Path) {
+	if v, err := run.Inspect(t.Context(), o, run.Intent{Command: command.Up, Primary: true}, check.Plan); err != nil || !strings.Contains(v.Notes.Error(), "a rotation is not finished (cluster CA); to finish it: clusterctl certs rotate "+o.Spec.Path) {
 		t.Errorf("a plan says %q, %v", v.Notes, err)
 	}
 	stored, _, err := o.State.Secrets()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/phases/checks/check"
 	"clusterctl/phases/diagnostics/certs"
 	"clusterctl/phases/diagnostics/status"
 	"clusterctl/phases/model/access"
@@ -48,7 +49,7 @@ func NewCertificateChecker(ctx context.Context, s session.Session, intent run.In
 	}
 	inv.Hosts = slices.DeleteFunc(inv.Hosts, func(h inventory.Host) bool { return slices.Contains(intent.Isolated, h.Name) })
 	// At the Unix epoch, no certificate is due for renewal. Those that are issued then differ from the spec.
-	p, err := inputs.Prepare(ctx, inputs.Sources{Spec: s.SpecWithEndpoint(), Inventory: inv, State: s.State, Now: time.Unix(0, 0), Rand: s.Rand, StoredKeys: intent.Command.Rotates()})
+	p, err := inputs.Prepare(ctx, inputs.Sources{Spec: s.SpecWithEndpoint(), Inventory: inv, State: s.State, Now: time.Unix(0, 0), Rand: s.Rand, StoredKeys: intent.Operation == check.Rotate})
 	if err != nil {
 		return CertificateChecker{}, err
 	}

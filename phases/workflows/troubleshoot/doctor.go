@@ -54,7 +54,7 @@ func Doctor(ctx context.Context, s session.Session) (Checkup, error) {
 	if err != nil {
 		return Checkup{}, err
 	}
-	r, err := run.Inspect(ctx, s, run.Intent{Command: command.Doctor}, allChecks)
+	r, err := run.Inspect(ctx, s, run.Intent{Command: command.Doctor, Diagnostic: true}, allChecks)
 	if err != nil {
 		return Checkup{}, err
 	}

@@ -53,7 +53,7 @@ func Status(ctx context.Context, s session.Session) (seen status.Status, err err
 			seen.Warnings = append(seen.Warnings, f)
 		}
 	}
-	err = readLastRun(ctx, r, run.RestoreEvidence(ctx, s, r.Intent.Command), &seen)
+	err = readLastRun(ctx, r, run.RestoreEvidence(ctx, s, run.Intent{}), &seen)
 	return seen, err
 }
 

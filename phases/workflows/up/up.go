@@ -3,6 +3,7 @@ package up
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -16,14 +17,26 @@ import (
 
 // Preview plans the changes that Apply would make. The caller must close the run.
 func Preview(ctx context.Context, s session.Session, intent run.Intent) (*run.Run, error) {
-	intent.Command = command.Up
+	intent.Command, intent.Primary = command.Up, true
 	return run.Inspect(ctx, s, intent, check.Plan)
 }
 
 // Apply creates the cluster, or updates it to match the spec. The intent has the limits that the flags set.
 func Apply(ctx context.Context, s session.Session, intent run.Intent) (*run.Result, error) {
-	intent.Command, intent.Verify = command.Up, verifyOffSiteBackup
+	intent.Command, intent.Primary = command.Up, true
+	intent.Complete, intent.Verify = complete, verifyOffSiteBackup
 	return run.Reconcile(ctx, s, intent)
+}
+
+// complete ends the unfinished operations once all hosts match the spec and are uncordoned, and uses up the saved plan.
+func complete(ctx context.Context, r *run.Run) (*run.Result, error) {
+	result, err := run.Complete(ctx, r)
+	if r.Settled {
+		if failed := errors.Join(r.State.FinishReboot(), r.State.FinishReplacement(), r.Intent.Reviewed.UseUp(r.State)); failed != nil {
+			return nil, errors.Join(err, failed)
+		}
+	}
+	return result, err
 }
 
 // verifyOffSiteBackup puts the current keys in the backup bucket, and has a host upload a backup.

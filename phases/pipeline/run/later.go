@@ -4,48 +4,30 @@ import (
 	"context"
 	"slices"
 
-	"clusterctl/components/resource"
-	"clusterctl/phases/checks/withdrawal"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/model/plan"
 	"clusterctl/phases/pipeline/session"
-	"clusterctl/provision/inventory"
 	"clusterctl/provision/prose"
 )
 
-// Outlook is what a command does after its first run. The impact of that run includes it, so one prompt covers the command.
-type Outlook struct {
-	Last         *Intent // leads from the present cluster to the end of the command; may be nil
-	RestartsPods bool
-	Withdrawals  []withdrawal.Withdrawal
-}
-
-// foresee returns the impact of the intent's outlook. A failure must not block an emergency, so it only leaves the impact
-// incomplete.
-func (r *Run) foresee(ctx context.Context) *session.Impact {
-	o := r.Intent.Outlook
-	out := &session.Impact{}
-	if o.Last != nil {
-		var err error
-		if out, err = r.impactOf(ctx, *o.Last); err != nil {
-			r.Notef("cannot determine the impact of the command's later runs: %v", err)
-			out = &session.Impact{Incomplete: true}
-		}
-	}
-	if o.RestartsPods {
-		c := r.Model()
-		pods := session.Interruption{Component: "pods"}
-		for _, h := range c.InScope(c.Inventory.Nodes()) {
-			pods.Hosts = append(pods.Hosts, h.Name)
-		}
-		out.Restarts = append(out.Restarts, pods)
-	}
-	out.Withdrawals = append(out.Withdrawals, o.Withdrawals...)
-	if more := session.Beyond(out.OfSteps, r.impact().OfSteps); len(more) > 0 {
+// planLater adds the impact of the command's later runs to that of this one.
+func (r *Run) planLater(ctx context.Context) {
+	later := r.Intent.Later(ctx, r)
+	if more := session.Beyond(later.OfSteps, r.impact().OfSteps); len(more) > 0 {
 		r.Notef("later runs of the command also do this: %s", prose.AtMost(20, more))
 	}
-	return out
+	r.later = later
+}
+
+// Foresee returns the impact of an intent that leads from the present cluster to the end of the command. A failure must not
+// block an emergency, so it only leaves the impact incomplete.
+func (r *Run) Foresee(ctx context.Context, last Intent) *session.Impact {
+	impact, err := r.impactOf(ctx, last)
+	if err != nil {
+		r.Notef("cannot determine the impact of the command's later runs: %v", err)
+		return &session.Impact{Incomplete: true}
+	}
+	return impact
 }
 
 // impactOf plans another intent against the present cluster. Only another runbook needs a survey of its own.
@@ -75,13 +57,6 @@ func (r *Run) impactOf(ctx context.Context, intent Intent) (*session.Impact, err
 	}
 	out := other.impact()
 	out.Incomplete = false // This run judges the survey.
-	for s := range engine.Each(other.Planned) {
-		added := slices.ContainsFunc(out.Added, func(h inventory.Host) bool { return h.Name == s.Key.Host })
-		if intent.KeyChange.Apply != nil && s.Key.Kind == resource.KindUnit && s.Verb == plan.Start && !s.OnlyRereads() && !added {
-			s.Verb = plan.Restart // The first run starts the unit, and a later stage may restart it.
-			addInterruption(out, s)
-		}
-	}
 	return out, nil
 }
 
