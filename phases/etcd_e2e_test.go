@@ -20,7 +20,6 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/apply"
 )
 
 // TestNoMemberIsLostWithTheOperatorsLink breaks the operator's link to the only voter at each change by which a second control
@@ -84,14 +83,14 @@ func TestAChangeWhoseAnswerIsLostIsMadeOnce(t *testing.T) {
 		return e.ID
 	}
 	first, second, third, moved := id("cp-1"), id("cp-2"), id("cp-3"), "https://"+m.hosts["cp-2"].address+":12380"
-	lead := func(to uint64) func(apply.EtcdAPI) error {
-		return func(api apply.EtcdAPI) error { return api.Lead(t.Context(), to) }
+	lead := func(to uint64) func(etcdapi.Membership) error {
+		return func(api etcdapi.Membership) error { return api.Lead(t.Context(), to) }
 	}
-	update := func(api apply.EtcdAPI) error { return api.Update(t.Context(), second, moved) }
-	remove := func(api apply.EtcdAPI) error { return api.Remove(t.Context(), third) }
+	update := func(api etcdapi.Membership) error { return api.Update(t.Context(), second, moved) }
+	remove := func(api etcdapi.Membership) error { return api.Remove(t.Context(), third) }
 	for _, c := range []struct {
 		fault
-		change func(apply.EtcdAPI) error
+		change func(etcdapi.Membership) error
 		fails  bool
 		made   func(etcdapi.Members) bool
 	}{

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"clusterctl/phases/clients/etcdapi"
-	"clusterctl/phases/engine/apply"
 )
 
 // FakeEtcd is a member list whose members come, or do not, once they were added.
@@ -24,7 +23,7 @@ type FakeEtcd struct {
 	ids     uint64
 }
 
-var _ apply.EtcdAPI = (*FakeEtcd)(nil)
+var _ etcdapi.Membership = (*FakeEtcd)(nil)
 
 func (f *FakeEtcd) List(context.Context, time.Duration) (etcdapi.Members, error) {
 	f.Mutex.Lock()

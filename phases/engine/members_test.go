@@ -8,7 +8,6 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/etcdapi"
-	"clusterctl/phases/engine/apply"
 	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
@@ -17,7 +16,7 @@ import (
 
 // agreed is a member list that a quorum agrees on.
 type agreed struct {
-	apply.EtcdAPI
+	etcdapi.Membership
 	list etcdapi.Members
 }
 

@@ -13,21 +13,6 @@ import (
 	"clusterctl/provision/timescale"
 )
 
-// EtcdAPI is etcd's member list.
-type EtcdAPI interface {
-	List(ctx context.Context, patience time.Duration) (etcdapi.Members, error)
-	Agreed(ctx context.Context, patience time.Duration) (etcdapi.Members, error)
-	Add(ctx context.Context, peerURL string) error
-	Promote(ctx context.Context, id uint64) error
-	Remove(ctx context.Context, id uint64) error
-	Update(ctx context.Context, id uint64, peerURL string) error
-	Lead(ctx context.Context, to uint64) error
-	Corrupt(ctx context.Context) ([]uint64, error)
-	DisarmCorrupt(ctx context.Context, id uint64) error
-}
-
-var _ EtcdAPI = (*etcdapi.Cluster)(nil)
-
 const (
 	patience     = 5 * time.Second  // for a member to answer
 	readyTimeout = 30 * time.Second // for members to know each other, and for a learner to catch up with what was written meanwhile
@@ -35,7 +20,7 @@ const (
 
 // Etcd does steps on the member list in order. Each looks at the list first, so that one that was
 // done already does nothing.
-func Etcd(ctx context.Context, api EtcdAPI, steps []plan.Step, done func(plan.Step)) error {
+func Etcd(ctx context.Context, api etcdapi.Membership, steps []plan.Step, done func(plan.Step)) error {
 	for _, s := range steps {
 		list, err := api.Agreed(ctx, patience)
 		if err == nil {
@@ -54,7 +39,7 @@ func Etcd(ctx context.Context, api EtcdAPI, steps []plan.Step, done func(plan.St
 
 // disarmRemoved ends the CORRUPT alarms of removed members. etcd keeps them, and rejects writes until then. An alarm with
 // the ID 0 concerns the whole cluster.
-func disarmRemoved(ctx context.Context, api EtcdAPI) error {
+func disarmRemoved(ctx context.Context, api etcdapi.Membership) error {
 	list, err := api.Agreed(ctx, patience)
 	if err != nil {
 		return err
@@ -68,7 +53,7 @@ func disarmRemoved(ctx context.Context, api EtcdAPI) error {
 	return err
 }
 
-func changeList(ctx context.Context, api EtcdAPI, list etcdapi.Members, want resource.Resource) error {
+func changeList(ctx context.Context, api etcdapi.Membership, list etcdapi.Members, want resource.Resource) error {
 	switch r := want.(type) {
 	case resource.Member:
 		return addMember(ctx, api, list, r)
@@ -87,7 +72,7 @@ func changeList(ctx context.Context, api EtcdAPI, list etcdapi.Members, want res
 	return unsupported(want.Key().Kind)
 }
 
-func addMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want resource.Member) error {
+func addMember(ctx context.Context, api etcdapi.Membership, list etcdapi.Members, want resource.Member) error {
 	if m, ok := list.Find(want.Name, want.PeerURL); ok {
 		if m.PeerURL == want.PeerURL {
 			return nil
@@ -122,7 +107,7 @@ func untilReady(ctx context.Context, do func(context.Context) error) error {
 	}
 }
 
-func removeMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want resource.NoMember) error {
+func removeMember(ctx context.Context, api etcdapi.Membership, list etcdapi.Members, want resource.NoMember) error {
 	m, ok := list.Find(want.Name, want.PeerURL)
 	if !ok {
 		return nil

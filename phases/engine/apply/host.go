@@ -29,12 +29,8 @@ var (
 	applyScript string
 	//go:embed settings.sh
 	settingsScript string
-	script         = "fatal_pattern='" + FatalPattern + "'\n" + components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + observe.UFWScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + adoptionScript + applyScript
+	script         = "fatal_pattern='" + observe.FatalPattern + "'\n" + components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + observe.UFWScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + adoptionScript + applyScript
 )
-
-// FatalPattern is an extended regular expression for the log line with which a component gives up: a Go panic, or the
-// fatal entry of klog, zap, logrus or a command line parser.
-const FatalPattern = `^(panic|fatal|fatal error|Error|containerd|SIG[A-Z]+): |^F[0-9]{4} |"level":"(fatal|panic)"|level=(fatal|panic)|"command failed"`
 
 // Host does steps on h in order. done is told of each step that is over; an error names the step
 // that went wrong, and nothing after it was tried.

@@ -193,7 +193,7 @@ func verifyExecutor(t *testing.T, s plan.Step) {
 	}
 }
 
-type downEtcd struct{ EtcdAPI }
+type downEtcd struct{ etcdapi.Membership }
 
 func (downEtcd) Add(context.Context, string) error { return context.Canceled }
 

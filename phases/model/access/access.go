@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/apply"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
@@ -30,8 +30,8 @@ func IssueMissing(spec string) remedy.Steps {
 type Clients struct {
 	Cluster *cluster.Model // see Use
 	Hosts   *host.Pool
-	Kube    *kube.Client  // connects to the first API server that is ready
-	EtcdAPI apply.EtcdAPI // see Etcd
+	Kube    *kube.Client       // connects to the first API server that is ready
+	EtcdAPI etcdapi.Membership // see Etcd
 
 	login pki.Leaf     // the client certificate for the API
 	mu    sync.RWMutex // guards Cluster for connections that are opened in the background

@@ -5,10 +5,10 @@ import (
 	"regexp"
 	"strings"
 
-	"clusterctl/phases/engine/apply"
+	"clusterctl/phases/model/observe"
 )
 
-var fatalLine = regexp.MustCompile(apply.FatalPattern)
+var fatalLine = regexp.MustCompile(observe.FatalPattern)
 
 // errorLine matches an error of klog. Some components log one and exit, without calling it fatal.
 var errorLine = regexp.MustCompile(`^E\d{4} `)

@@ -11,7 +11,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases/clients/etcdapi"
-	"clusterctl/phases/engine/apply"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
 	"clusterctl/provision/timescale"
@@ -27,7 +26,7 @@ var ErrNoControlPlane = errors.New("no control-plane host is reachable, and clus
 var ErrNoEtcdCertificate = errors.New("the etcd client certificate is missing from the cluster state")
 
 // Etcd is etcd's member list, through whichever member can be reached.
-func (e *Clients) Etcd() apply.EtcdAPI {
+func (e *Clients) Etcd() etcdapi.Membership {
 	if e.EtcdAPI == nil {
 		e.EtcdAPI = etcdapi.NewCluster(e.EtcdEndpoints())
 	}
