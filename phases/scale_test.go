@@ -46,7 +46,7 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 			}
 		}
 		err := finding.Verdict(cluster.Refusals(c))
-		if want := "to keep the pods running, revert spec.network; to apply the change anyway, which terminates all pods, run on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
+		if want := "to keep the pods running, revert spec.network; to apply the change anyway, which terminates all pods, run on each node: sh -c \"" + end + "\"; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
 			err != nil && !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", lines, err, want)
 		}

@@ -69,7 +69,7 @@ func TestPayloadOfADisabledArchitectureNamesTheRemedy(t *testing.T) {
 		t.Skip("requires a distribution of the Debian family")
 	}
 	_, err := toolchain{goarch: "m68k"}.payload(t.Context(), *release.Netfilter().Artifacts[0].Payload)
-	if err == nil || !strings.Contains(err.Error(), "enable the architecture: dpkg --add-architecture m68k && apt-get update") {
+	if err == nil || !strings.Contains(err.Error(), "enable the architecture: sh -c \"dpkg --add-architecture m68k && apt-get update") {
 		t.Errorf("error = %v", err)
 	}
 }

@@ -60,7 +60,7 @@ func (p *Operator) Emit(e event.Event) {
 // Warned reports whether a warning has all parts.
 func (p *Operator) Warned(parts ...string) bool {
 	return slices.ContainsFunc(p.Events, func(e event.Event) bool {
-		return e.Kind == event.Warning && !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(e.Text, part) })
+		return e.Kind == event.Warning && !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(e.Message(), part) })
 	})
 }
 

@@ -80,7 +80,7 @@ func newSite(t *testing.T) *site {
 
 func (s *site) loseState(t *testing.T) {
 	s.State = state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
-	s.State.Events = event.Func(func(e event.Event) { s.warnings = append(s.warnings, e.Text) })
+	s.State.Events = event.Func(func(e event.Event) { s.warnings = append(s.warnings, e.Message()) })
 }
 
 func (s *site) record(age time.Duration, history string, revision int64) Record {

@@ -177,8 +177,8 @@ func (k *known) told(err error) error {
 	if strangers, ok := errors.AsType[*layout.StrangersError](*k.cause); ok && err != nil {
 		return strangers
 	}
-	if refused, ok := errors.AsType[*remedy.RefusedError](*k.cause); ok && err != nil {
-		return refused
+	if errors.As(*k.cause, new(*remedy.RefusedError)) && err != nil {
+		return *k.cause
 	}
 	return err
 }

@@ -144,7 +144,7 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 		t.Errorf("the general remedy must appear only if the cause has none:\n%s\n%s", failed, left)
 	}
 	for _, want := range []string{
-		"\nto delete both the cluster and these resources: clusterctl down ../../examples/aws.yaml --delete-leftovers",
+		"; to delete both the cluster and these resources: clusterctl down ../../examples/aws.yaml --delete-leftovers",
 		"\n  load balancer a1",
 	} {
 		if !strings.Contains(left, want) {

@@ -34,7 +34,7 @@ func TestAMachineThatCannotRunHostsSaysWhatItLacks(t *testing.T) {
 	}
 	memory := &mountinfo.Info{FSType: "cgroup", Mountpoint: "/sys/fs/cgroup/memory", VFSOptions: "rw,memory"}
 	wantEnd(t, checkCgroups([]*mountinfo.Info{memory}),
-		"; run: mkdir -p /sys/fs/cgroup/systemd && mount -t cgroup -o none,name=systemd cgroup /sys/fs/cgroup/systemd")
+		`; run: sh -c "mkdir -p /sys/fs/cgroup/systemd && mount -t cgroup -o none,name=systemd cgroup /sys/fs/cgroup/systemd"`)
 	systemd := &mountinfo.Info{FSType: "cgroup", Mountpoint: "/sys/fs/cgroup/systemd", VFSOptions: "rw,xattr,name=systemd"}
 	if err := checkCgroups([]*mountinfo.Info{memory, systemd}); err != nil {
 		t.Error(err)

@@ -22,7 +22,7 @@ func schemaOf(title string, value any, optional ...any) *jsonschema.Schema {
 	reflector := &jsonschema.Reflector{AllowAdditionalProperties: true, Anonymous: true, DoNotReference: true}
 	reflector.Mapper = func(t reflect.Type) *jsonschema.Schema {
 		switch t {
-		case reflect.TypeFor[remedy.Command]():
+		case reflect.TypeFor[remedy.Command](), reflect.TypeFor[remedy.Steps](), reflect.TypeFor[remedy.Problem]():
 			return &jsonschema.Schema{Type: "string"}
 		case reflect.TypeFor[pending.Operation]():
 			return schemaOf("", operation{})

@@ -201,7 +201,7 @@ func checkSpec(l spec.Loaded) (SpecFileCheck, error) {
 		err = checkRelease(l.Cluster)
 	}
 	if err != nil {
-		check.Problems = append(check.Problems, spec.Problem{Message: err.Error()})
+		check.Problems = append(check.Problems, specProblem("", err))
 		return check, err
 	}
 	problems := manifestProblems(l.Cluster)

@@ -143,7 +143,7 @@ func (i *specImport) checkAdoption(ctx context.Context, result kubeadm.Result) (
 		return err
 	})
 	if err != nil {
-		return []finding.Finding{{Check: kubeadm.Check, Severity: finding.SeverityError, Message: "cannot plan the adoption: " + err.Error()}}
+		return []finding.Finding{finding.Finding{Check: kubeadm.Check, Severity: finding.SeverityError, Message: "cannot plan the adoption: "}.WithError(err)}
 	}
 	return found
 }

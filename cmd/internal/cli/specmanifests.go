@@ -7,6 +7,7 @@ import (
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
 	"clusterctl/components/network"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -16,7 +17,7 @@ func manifestProblems(c *spec.Cluster) []spec.Problem {
 	files := source.ReaderOf(c)
 	for i, m := range c.Spec.Addons.Manifests {
 		if err := files.Check(m); err != nil {
-			out = append(out, spec.Problem{Field: fmt.Sprintf("spec.addons.manifests[%d]", i), Message: err.Error()})
+			out = append(out, specProblem(fmt.Sprintf("spec.addons.manifests[%d]", i), err))
 		}
 	}
 	if c.Spec.Network.IsPreset() {
@@ -24,7 +25,7 @@ func manifestProblems(c *spec.Cluster) []spec.Problem {
 		if value, ok := errors.AsType[*network.ValueError](err); ok {
 			out = append(out, spec.Problem{Field: value.Field(), Message: value.Reason})
 		} else if err != nil {
-			out = append(out, spec.Problem{Field: "spec.network.chart", Message: err.Error()})
+			out = append(out, specProblem("spec.network.chart", err))
 		}
 	}
 	for i, p := range out {
@@ -47,4 +48,10 @@ func addPresetWarnings(c *spec.Cluster) {
 		p.File, p.Line = c.Position(p.Field)
 		c.Warnings = append(c.Warnings, p)
 	}
+}
+
+// specProblem returns an error as a problem of a field.
+func specProblem(field string, err error) spec.Problem {
+	problem := remedy.Explain(err).Merge()
+	return spec.Problem{Field: field, Message: problem.Cause, Suggestion: problem.Steps}
 }

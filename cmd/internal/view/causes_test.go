@@ -26,8 +26,8 @@ func TestDoctorReportKeepsRoomForTheFirstErrorOfEachCheck(t *testing.T) {
 
 func TestDifferencesFillTheRestOfTheScreen(t *testing.T) {
 	c := Checkup{Causes: []advice.Cause{{Findings: []int{0}}, {Findings: []int{1}}}, NextSteps: []advice.Step{{Action: remedy.Do("read the log")}}, Findings: []Finding{
-		{Host: "w-1", Check: "status", Severity: "error", Message: "node w-1 is NotReady" + strings.Repeat("; detail", 16)},
-		{Host: "w-1", Check: "changes", Severity: "warning", Message: "differences; the first" + strings.Repeat("; another", 25)},
+		{Host: "w-1", Check: "status", Severity: "error", Message: "node w-1 is NotReady" + strings.Repeat("\ndetail", 16)},
+		{Host: "w-1", Check: "changes", Severity: "warning", Message: "differences\nthe first" + strings.Repeat("\nanother", 25)},
 	}}
 	if text := (Output{}).causesText(c); strings.Count(text, "\n") > screenLines || !strings.Contains(text, "  the first\n  another\n") || !strings.Contains(text, "  ...\n") {
 		t.Error(text)

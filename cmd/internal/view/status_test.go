@@ -32,7 +32,7 @@ func exampleStatus() Status {
 		},
 		API:       []status.Server{{Host: "cp-1", Readyz: "ok", Health: "healthy"}, {Host: "cp-2", Readyz: "etcd failed: reason withheld", Health: "unhealthy"}},
 		VirtualIP: &status.VirtualIP{Address: "10.89.0.100", Holders: []string{"cp-1"}, Readyz: "ok", Health: "healthy"},
-		Problems:  remedy.Notes("cp-2: the certificate etcd-peer ended 30 h ago; run \"clusterctl certs rotate\"", "worker-1 cannot be reached"),
+		Problems:  remedy.Problems{{Cause: "cp-2: the certificate etcd-peer ended 30 h ago", Steps: remedy.Do(`run "clusterctl certs rotate"`)}, {Cause: "worker-1 cannot be reached"}},
 	}
 }
 

@@ -94,7 +94,7 @@ func TestAKustomizationFetchesAndRunsNothing(t *testing.T) {
 			"kustomization.yaml: https://example.com/a" + fetches},
 		"patch":   {"patches: [{path: 'https://example.com/a'}]\n", "yaml: https://example.com/a" + fetches},
 		"program": {"resources: [a.yaml]\ntransformers: [program.yaml]\n", "external plugin 'Program'"},
-		"chart":   {"helmCharts: [{name: a, repo: 'https://example.com'}]\n", `must specify --enable-helm"`},
+		"chart":   {"helmCharts: [{name: a, repo: 'https://example.com'}]\n", `must specify --enable-helm`},
 		"broken":  {"resources: [\n", "invalid Kustomization: yaml: line 1: did not find expected node content"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -137,7 +137,7 @@ func TestAccess(t *testing.T) {
 			w1Error("privilege", "uid 1000", "log in as root, or allow the login user to run all commands with sudo")},
 		{"sshd forwards nothing", onW1(func(r *observe.Report) {
 			r.Forwarding = []observe.Forwarding{{Setting: "allowtcpforwarding", Value: "no", Where: "/etc/ssh/sshd_config.d/00-hard.conf:1"}}
-		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", "set AllowTcpForwarding local in the sshd configuration and run: systemctl reload ssh || systemctl reload sshd")},
+		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", `set AllowTcpForwarding local in the sshd configuration and run: sh -c "systemctl reload ssh || systemctl reload sshd"`)},
 		{"the key is restricted", onW1(func(r *observe.Report) { r.Forwarding = []observe.Forwarding{{Setting: "key"}} }),
 			w1Error("forwarding", "the SSH key's options",
 				"in authorized_keys, add \"port-forwarding\" after \"restrict\", and remove \"no-port-forwarding\" and \"permitopen\"",
@@ -182,7 +182,7 @@ func TestIdentity(t *testing.T) {
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
 		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches the etcd data on the host; if there is none, update this one from the hosts: clusterctl state recover ")},
 		{"an etcd cluster that never started", with(func(id *linux.IdentityFile) { id.EtcdClusterID = "def" }), nil},
-		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if you are sure that w1 belongs to this cluster, run the following on the host as root, then retry: mkdir -p ", "uid-1")},
+		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if you are sure that w1 belongs to this cluster, run the following on the host as root, then retry: sh -c 'mkdir -p ", "uid-1")},
 		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if you are sure that w1 belongs")},
 		{"programs alone, no state", func(in *Input) {
 			in.ClusterUID = ""
@@ -349,7 +349,7 @@ func TestModulesAndPrograms(t *testing.T) {
 			onW1(func(r *observe.Report) {
 				r.Blocked = map[string]observe.Setting{"overlay": {File: "/etc/modprobe.d/cis.conf", Line: 3, Name: "overlay", Value: "/bin/false"}}
 			})(in)
-		}, w1Error("overlay", "line 3 of /etc/modprobe.d/cis.conf makes modprobe run /bin/false", "run on the host: sed -i '3 s/^/# /' /etc/modprobe.d/cis.conf")},
+		}, w1Error("overlay", "line 3 of /etc/modprobe.d/cis.conf makes modprobe run /bin/false", "run on the host: sed -i \"3 s/^/# /\" /etc/modprobe.d/cis.conf")},
 		{"bridge filter", lacks("br_netfilter"), w1Error("br_netfilter")},
 		{"conntrack", lacks("nf_conntrack"), w1Error("conntrack")},
 		{"vxlan", lacks("vxlan"), w1Error("vxlan")},
@@ -516,7 +516,7 @@ func TestNames(t *testing.T) {
 		{"clones", func(in *Input) {
 			change(*in, "w1", func(r *observe.Report) { r.MachineID = in.Reports["w2"].MachineID })
 		}, []found{
-			{"w1", "machine-id", SeverityError, []string{"w1, w2", "generate a new ID: rm -f /etc/machine-id"}}, {"w2",
+			{"w1", "machine-id", SeverityError, []string{"w1, w2", "generate a new ID: sh -c \"rm -f /etc/machine-id"}}, {"w2",
 				"machine-id", SeverityError, nil}}},
 	})
 }

@@ -37,7 +37,7 @@ func TestDropIns(t *testing.T) {
 		{"kubeadm's package", merged(kubeadm, "kubeadm", "ExecStart", "/usr/bin/kubelet --token=secret", "kubelet.service"),
 			w1Error("drop-ins", kubeadm+" (of the package kubeadm) overrides the command of kubelet.service: ExecStart=/usr/bin/kubelet in line 3",
 				"mkdir -p /etc/systemd/system/kubelet.service.d && ln -s /dev/null /etc/systemd/system/kubelet.service.d/10-kubeadm.conf && systemctl daemon-reload")},
-		{"an administrator's user", merged(own, "", "User", "kube", "kubelet.service"), w1Error("drop-ins", "User=kube", "to disable that file, run on the host: mv "+own+" "+own+".off && systemctl daemon-reload")},
+		{"an administrator's user", merged(own, "", "User", "kube", "kubelet.service"), w1Error("drop-ins", "User=kube", "to disable that file, run on the host: sh -c \"mv "+own+" "+own+".off && systemctl daemon-reload\"")},
 		{"of all services", merged(all, "", "ProtectSystem", "strict", "etcd.service", "kubelet.service"),
 			w1Error("drop-ins", "ProtectSystem=strict", "/etc/systemd/system/etcd.service.d/a.conf && ", "/etc/systemd/system/kubelet.service.d/a.conf && ")},
 		{"a condition", condition, w1Error("drop-ins", "ConditionPathExists=/mnt/data", "ignorePreflight: [drop-ins]")},
@@ -98,7 +98,7 @@ func TestKernelSettingsAfterTheNextBoot(t *testing.T) {
 	runCases(t, []checkCase{
 		{"a baseline that sorts behind", has(file("zzz-baseline.conf", "a.b", "2", forward, "0")),
 			wins(forward, "after the next boot", "line 2 of /etc/sysctl.d/zzz-baseline.conf",
-				"run on the host: sed -i '2 s/^/# /' /etc/sysctl.d/zzz-baseline.conf")},
+				"run on the host: sed -i \"2 s/^/# /\" /etc/sysctl.d/zzz-baseline.conf")},
 		{"one that sorts before", has(file("99-baseline.conf", forward, "0")), nil},
 		{"the same by its other name", has(file("zzz-baseline.conf", all, "0")), wins("zzz-baseline.conf")},
 		{"written with slashes, and allowed to fail", has(file("zzz-baseline.conf", "-net/ipv4/ip_forward", "0 # hardened")), wins("zzz-baseline.conf")},
@@ -113,7 +113,7 @@ func TestKernelSettingsAfterTheNextBoot(t *testing.T) {
 		}), wins("after the next boot", "/etc/sysctl.conf")},
 		{"a package's file", onW1(func(r *observe.Report) {
 			r.Sysctls = []observe.SysctlFile{{Name: "zzz-x.conf", Settings: []observe.Setting{{File: "/usr/lib/sysctl.d/zzz-x.conf", Line: 7, Name: "net.bridge.bridge-nf-call-iptables", Value: "0"}}}}
-		}), wins("net.bridge.bridge-nf-call-iptables", "override the file with a corrected copy by running this on the host: sed '7 s/^/# /' /usr/lib/sysctl.d/zzz-x.conf > /etc/sysctl.d/zzz-x.conf")},
+		}), wins("net.bridge.bridge-nf-call-iptables", "override the file with a corrected copy by running this on the host: sh -c 'sed \"7 s/^/# /\" /usr/lib/sysctl.d/zzz-x.conf > /etc/sysctl.d/zzz-x.conf'")},
 		{"others that say the same, and our own", has(file("zz-clusterctl.conf", forward, "1"), file("zzz-docker.conf", forward, "1")), nil},
 	})
 }

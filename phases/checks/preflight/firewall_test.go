@@ -102,7 +102,7 @@ func TestPodsAreLetThroughTheWayOfUFW(t *testing.T) {
 			change(*in, "w1", func(r *observe.Report) { r.Firewall, r.Dropping = report.Firewall, report.Dropping })
 		}, want}})
 	}
-	const do = "ufw route allow from 10.244.0.0/16 && ufw route allow to 10.244.0.0/16"
+	const do = `sh -c "ufw route allow from 10.244.0.0/16 && ufw route allow to 10.244.0.0/16"`
 	on := found{"w1", "firewall", SeverityWarning, []string{"ufw is active"}}
 	look(found{"w1", "firewall", SeverityError, []string{"chain FORWARD in table ip filter", "run on the host: " + do}}, on)
 	if _, err := h.Run(t.Context(), host.Cmd{Args: []string{"sh", "-c", "PATH=/usr/local/sbin:$PATH; " + do}}); err != nil {

@@ -190,7 +190,7 @@ func namesInCode(t *testing.T, dir string) []string {
 	t.Helper()
 	var out []string
 	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		report := filepath.Base(filepath.Dir(path)) == "diagnosis" // of findings that stop nothing: there is nothing to ignore
+		report := filepath.Base(filepath.Dir(path)) == "troubleshoot" // of findings that stop nothing: there is nothing to ignore
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || report {
 			return err
 		}

@@ -35,7 +35,7 @@ func TestEachDataFileSystemIsChecked(t *testing.T) {
 		{"nothing to install", running(false, mount("w1", "/opt", 560, unlimited)), w1Warning("disk", "560 MiB")},
 		{"an upgrade", running(true, mount("w1", "/opt", 560, unlimited)), w1Error("disk", "560 MiB")},
 		{"no inodes", mount("w1", "/var/log", 9000, observe.Inodes{Total: 65536, Free: 7}),
-			w1Error("disk", "mounted at /var/log has only 7 free inodes", "delete unused files; to list the directories with the most files: du --inodes -x /var/log")},
+			w1Error("disk", "mounted at /var/log has only 7 free inodes", "delete unused files; to list the directories with the most files: sh -c \"du --inodes -x /var/log")},
 		{"pod logs", running(false, mount("w1", observe.PodLogDir, 0, unlimited)), w1Warning("disk", "mounted at /var/log/pods has only 0 MiB free")},
 		{"read-only data", running(false, func(in *Input) {
 			mount("w1", observe.KubeletDir, 9000, unlimited)(in)

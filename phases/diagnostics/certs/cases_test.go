@@ -119,7 +119,7 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 		"error w-1 keys: /etc/kubernetes/pki/ca.crt is missing",
 	)
 	for _, f := range report.Findings {
-		if !f.Remedy.Equal(remedy.Do("%s", "restore the correct file: clusterctl up "+r.in.Cluster.Spec.Path)) {
+		if !f.Remedy.Equal(remedy.Do("restore the correct file").Run("clusterctl", "up", r.in.Cluster.Spec.Path)) {
 			t.Errorf("what helps against %s: %s", f.Message, f.Remedy)
 		}
 	}

@@ -119,13 +119,13 @@ func compareItem(item observe.Item, h observe.History, peers []observe.Profile) 
 	return d, changed || alone
 }
 
-// punctuation removes what separates or encloses the clauses and commands of a message.
-var punctuation = regexp.MustCompile(`[;"'():]+( |$)|[;"'()]`)
+// control matches the characters that could end a line or steer a terminal.
+var control = regexp.MustCompile(`\p{Cc}`)
 
-// plain returns a host's text for use within one short clause.
+// plain returns a host's text for use within one short line.
 func plain(text string) string {
 	if runes := []rune(text); len(runes) > mostRunes {
 		text = string(runes[:mostRunes]) + "..."
 	}
-	return cmp.Or(punctuation.ReplaceAllString(text, "$1"), "absent")
+	return cmp.Or(control.ReplaceAllString(text, "?"), "absent")
 }

@@ -235,7 +235,7 @@ func TestAnImageThatIsNotPulledIsNamedWithWhatTheRegistrySays(t *testing.T) {
 		"full disk": {
 			broken: pull("failed to copy: write /var/lib/containerd/io.containerd.content.v1.content/ingest/7d/data: no space left on device"),
 			step:   "containers", component: engine,
-			remedy: "check disk usage on the host and free up space: clusterctl ssh dev.yaml worker-1 -- 'df -h; df -i'",
+			remedy: "check disk usage on the host and free up space: clusterctl ssh dev.yaml worker-1 -- \"df -h; df -i\"",
 		},
 		"no login": {
 			broken: pull("pull access denied, repository does not exist or may require authorization: authorization failed: no basic auth credentials"),

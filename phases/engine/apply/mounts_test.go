@@ -91,7 +91,7 @@ func TestRemoveStopsIfUnmountFails(t *testing.T) {
 	m.mountVolume(t, volumeMount)
 	m.sh(t, "ln -s /bin/false /usr/local/sbin/umount")
 	_, err := Remove(t.Context(), m, vacant(claim))
-	if err == nil || !strings.HasSuffix(err.Error(), "unmount them and run the same command again; still mounted:\n  "+volumeMount) {
+	if err == nil || !strings.HasSuffix(err.Error(), "still mounted:\n  "+volumeMount+"; unmount them and run the same command again") {
 		t.Errorf("error %v", err)
 	}
 	m.sh(t, "test -e /var/lib/etcd/member && test -e /etc/kubernetes/kubelet.conf && rm /usr/local/sbin/umount")

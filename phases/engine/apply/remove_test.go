@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/model/plan"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 )
 
 // walHead is the head of a log file of etcd, of a cluster whose id is cdf818194e3a8c32, as printf takes it.
@@ -146,7 +147,7 @@ func TestAHostThatNothingTellsOfIsClaimedByTheCommandInTheMessage(t *testing.T) 
 	if err == nil || !strings.Contains(err.Error(), "unit kubelet.service") {
 		t.Fatalf("error %v", err)
 	}
-	m.sh(t, err.Error()[strings.Index(err.Error(), "mkdir"):])
+	m.sh(t, remedy.Explain(err)[0].Steps[0].Command.String())
 	if _, err := Remove(t.Context(), m, vacant(ours)); err != nil {
 		t.Error(err)
 	}
@@ -226,7 +227,7 @@ func TestWhatCannotBeRemovedIsNamedAndTheHostStaysTheClusters(t *testing.T) {
 	m.join(t, ours)
 	m.sh(t, "mkdir /opt/clusterctl/kept && mount -t tmpfs tmpfs /opt/clusterctl/kept && rm "+components.IdentityPath)
 	_, err := Remove(t.Context(), m, vacant(ours))
-	if err == nil || !strings.Contains(err.Error(), "remove them manually and run the same command again; remaining items:\n  /opt/clusterctl/kept") {
+	if err == nil || !strings.Contains(err.Error(), "remaining items:\n  /opt/clusterctl/kept; remove them manually and run the same command again") {
 		t.Errorf("error %v", err)
 	}
 	if e, err := observe.Whose(t.Context(), m); err != nil || e.Owner(ours) != observe.Ours {

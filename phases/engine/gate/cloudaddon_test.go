@@ -42,7 +42,7 @@ func TestCloudAddonTimeoutNamesTheControllersLog(t *testing.T) {
 	desired := cluster.Desired{Spec: &spec.Cluster{Path: "dev.yaml"}, Addons: []addon.Addon{{Title: "controller", Own: true, Objects: objects}}}
 	e := &engine.Env{Clients: &access.Clients{Cluster: &cluster.Model{Desired: desired}, Kube: &kube.Client{Interface: fake.NewClientset()}}}
 	const want = "read the cloud controller's log: clusterctl kubectl dev.yaml -- logs --namespace cloud daemonset/ccm"
-	if got := explainCloudAddon(t.Context(), e, "controller").String(); got != want {
+	if got := explainCloudAddon(t.Context(), e, "controller").Steps.String(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -108,7 +108,7 @@ func TestPodsThatPodSecurityRefusesAreNotWaitedFor(t *testing.T) {
 		if err := gate.GiveUp(t.Context()); err == nil {
 			t.Errorf("%s: it is waited for", c.of.Kind)
 		}
-		if got := gate.Explain(t.Context()); got != refused.Message+helps {
+		if got := gate.Explain(t.Context()) + "; " + gate.Remedy(t.Context()).String(); got != refused.Message+helps {
 			t.Errorf("%s: explained %q", c.of.Kind, got)
 		}
 		later := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "metallb", Name: "speaker-x", Labels: selector.MatchLabels, CreationTimestamp: metav1.Unix(110, 0)}}

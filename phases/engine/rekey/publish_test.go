@@ -17,7 +17,7 @@ import (
 // rotateSigningKey runs one command, and returns the stage that it reached with its messages.
 func rotateSigningKey(t *testing.T, o *Rotator, r Request) (stage pki.Stage, said string) {
 	t.Helper()
-	o.Progress = func() (event.Sink, func()) { return event.Func(func(e event.Event) { said += e.Text }), func() {} }
+	o.Progress = func() (event.Sink, func()) { return event.Func(func(e event.Event) { said += e.Message() }), func() {} }
 	o.Up = func(_ context.Context, change inputs.KeyChange, _ bool) error {
 		s, _, err := o.State.Secrets()
 		if err == nil && change.Apply != nil {

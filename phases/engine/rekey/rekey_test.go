@@ -41,7 +41,9 @@ func newRotator(t *testing.T) *Rotator {
 
 func TestWarningNamesTheCommandThatDropsThePreviousCA(t *testing.T) {
 	o, warning := newRotator(t), ""
-	o.Progress = func() (event.Sink, func()) { return event.Func(func(e event.Event) { warning = e.Text }), func() {} }
+	o.Progress = func() (event.Sink, func()) {
+		return event.Func(func(e event.Event) { warning = e.Message() }), func() {}
+	}
 	err := o.leftToDrop(pki.Material(pki.ClusterCA))
 	if err != nil || !strings.HasSuffix(warning, "after all old kubeconfigs are replaced, run: clusterctl certs rotate dev.yaml --ca cluster --drop-previous") {
 		t.Errorf("warning %q, error %v", warning, err)

@@ -49,7 +49,7 @@ func TestAClusterBelongsToOneSpecFile(t *testing.T) {
 			}
 			err = inputs.CheckOwner(b, st)
 			if wrong, ok := errors.AsType[*remedy.RefusedError](err); ok != c.refused || ok && (wrong.ExitCode() != 3 || !strings.Contains(wrong.Error(), filepath.Join(dir, "a.yaml")) ||
-				!strings.Contains(wrong.Error(), "to manage that cluster, use that file, or delete the file if it is obsolete; to create a second cluster, change metadata.name")) {
+				!strings.Contains(err.Error(), "to manage that cluster, use that file, or delete the file if it is obsolete; to create a second cluster, change metadata.name")) {
 				t.Errorf("error %v; refused: want %v", err, c.refused)
 			}
 		})

@@ -14,7 +14,7 @@ func TestATextMustServeItsField(t *testing.T) {
 		"no kubeconfig":                  {"spec.authentication.webhook.configPath", "-----BEGIN", "provide a kubeconfig that points to the webhook"},
 		"no context":                     {"spec.authentication.webhook.configPath", strings.Replace(config, "current-context: a\n", "", 1), "set current-context to a context that references a cluster"},
 		"a file of this machine": {"spec.authorization.webhooks[0].configPath", strings.Replace(config, "server:", "certificate-authority: /etc/ca.crt, server:", 1),
-			"use a copy with the files embedded: kubectl config view --flatten --kubeconfig FILE > COPY"},
+			`use a copy with the files embedded: sh -c "kubectl config view --flatten --kubeconfig FILE > COPY"`},
 		"a whole kubeconfig": {"spec.authorization.webhooks[0].configPath", config, ""},
 		"a password":         {"spec.registries[0].servers[0].credentials", "x", ""},
 	} {

@@ -39,7 +39,7 @@ func TestImportRemediesKeepData(t *testing.T) {
 		{withFlags(etcd, "name=etcd1"), "is named etcd1", "save an etcd snapshot, then set --name=cp1 in /etc/kubernetes/manifests/etcd.yaml; the member keeps its ID and data"},
 		{etcdDataIn("/data/etcd"), "keeps its data in /data/etcd", link + "ln -sT /data/etcd /var/lib/etcd"},
 		{all(etcdDataIn("/var/lib/etcd-from-backup"), hostFile("cp", "inode /var/lib/etcd", "1:3")), "keeps its data in /var/lib/etcd-from-backup",
-			link + "mv -T /var/lib/etcd /var/lib/etcd.unused && ln -sT /var/lib/etcd-from-backup /var/lib/etcd"},
+			link + `sh -c "mv -T /var/lib/etcd /var/lib/etcd.unused && ln -sT /var/lib/etcd-from-backup /var/lib/etcd"`},
 		{withFlags(etcd, "data-dir=/var/lib/etcd/restored"), "keeps its data in /var/lib/etcd/restored",
 			`save an etcd snapshot, stop the etcd pod, move its directory "member" into /var/lib/etcd, and set --data-dir=/var/lib/etcd`},
 		{withFlags(etcd, "data-dir=/tmp/etcd"), "not keep its data in a hostPath", "save an etcd snapshot, restore it into a hostPath volume at /var/lib/etcd, and set --data-dir to that directory"},

@@ -101,5 +101,6 @@ func (e Evidence) Unclaimed(c resource.Claim, name string) (what string, do reme
 	if len(e.Traces) == 0 {
 		what = components.IdentityPath + " cannot be read, and nothing else on the host identifies its cluster"
 	}
-	return what, remedy.Do("if you are sure that %s belongs to this cluster, run the following on the host as root, then retry", name).RunScript("mkdir -p %s && echo %s >%s", components.StampDir, fmt.Sprintf(`{"uid": %q, "host": %q}`, c.UID, name), components.IdentityPath)
+	return what, remedy.Do("if you are sure that %s belongs to this cluster, run the following on the host as root, then retry", name).
+		RunScript(`mkdir -p %s && echo "$0" >%s`, components.StampDir, components.IdentityPath).Args(fmt.Sprintf(`{"uid": %q, "host": %q}`, c.UID, name))
 }

@@ -149,7 +149,7 @@ func TestLooserModesAreTightenedAndReported(t *testing.T) {
 	d.Events = event.Func(func(e event.Event) {
 		mu.Lock()
 		defer mu.Unlock()
-		heard = append(heard, strings.TrimPrefix(e.Text, d.Path()))
+		heard = append(heard, strings.TrimPrefix(e.Message(), d.Path()))
 	})
 	if _, err := d.WriteKubeconfig("admin", []byte("y")); err != nil {
 		t.Fatal(err)

@@ -322,7 +322,7 @@ func TestPreviousLocationsPointToTheState(t *testing.T) {
 
 	other := openTemp(t)
 	check(t, migrate(t, Migration{From: in(other, first), To: in(other, second)}))
-	wantError(t, in(d, first).CheckLocation(), "to s3://second/; update spec.state to the new location; if that cluster no longer exists, delete s3://first/moved.json")
+	wantError(t, in(d, first).CheckLocation(), "to \"s3://second/\"; update spec.state to the new location; if that cluster no longer exists, delete s3://first/moved.json")
 	wantError(t, migrate(t, Migration{From: in(d, first), To: d}), "; it was moved again, so name its new location: clusterctl state migrate SPEC --from s3://second/")
 
 	check(t, migrate(t, Migration{From: in(d, second), To: in(d, first)}))

@@ -283,6 +283,6 @@ func TestLockRemovesWhatAKilledRunLeft(t *testing.T) {
 // hear collects the texts of events.
 func hear(d *Dir) *[]string {
 	var heard []string
-	d.Events = event.Func(func(e event.Event) { heard = append(heard, e.Text) })
+	d.Events = event.Func(func(e event.Event) { heard = append(heard, e.Message()) })
 	return &heard
 }

@@ -23,7 +23,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		"no passphrase": {err: "error: passphrase must be set with PULUMI_CONFIG_PASSPHRASE", want: "*engine.PassphraseError: "},
 		"no plugin": {
 			err:  "code: 1\nstderr: pulumi:providers:aws aws  error: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\n",
-			want: "*engine.PluginError: cannot download the Pulumi plugin that manages this cloud: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\ninstall the plugin (add --file ARCHIVE if this machine is offline): PULUMI_HOME=/cache /cache/bin/pulumi plugin install resource aws v6.83.4",
+			want: "*engine.PluginError: cannot download the Pulumi plugin that manages this cloud: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH; install the plugin (add --file ARCHIVE if this machine is offline): env PULUMI_HOME=/cache /cache/bin/pulumi plugin install resource aws v6.83.4",
 		},
 		"plugin not fetched": {
 			err: "code: 1", problems: []problem{{text: "Could not automatically download and install resource plugin 'pulumi-resource-gcp' at version v9.6.0, install the plugin using `pulumi plugin install resource gcp v9.6.0`: failed all 5 attempts"}},

@@ -117,7 +117,7 @@ func TestUnknownHostIsRefusedWithItsFingerprint(t *testing.T) {
 	for _, file := range []string{known(t), filepath.Join(t.TempDir(), "not there")} {
 		err := hello(t, open(t, checked(t, s, file), sshhost.Options{}))
 		wantUnreachable(t, err, "host key is not known", ssh.FingerprintSHA256(s.HostKeys()[0]),
-			"; verify this fingerprint on the host's console, then connect once to accept the key: ssh -o UserKnownHostsFile='\""+file,
+			"; verify this fingerprint on the host's console, then connect once to accept the key: ssh -o 'UserKnownHostsFile=\""+file,
 			fmt.Sprintf("-p %d root@127.0.0.1", s.Addr().Port))
 		if s.Startups() > 2 {
 			t.Errorf("%d connections", s.Startups())
