@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/pipeline/session"
 )
 
 func (s *site) baseFile() string { return filepath.Join(s.dir, "cluster.base") }
@@ -25,7 +26,7 @@ func (s *site) requirePreviewCovers(name string, actual view.Plan) {
 	var preview view.Plan
 	if err := json.Unmarshal([]byte(r.Stdout), &preview); err != nil || r.Code != 0 {
 		s.t.Errorf("%s: the preview exits with %d:\n%s", name, r.Code, tail(r))
-	} else if slices.ContainsFunc(actual.Impact.Kinds, func(kind string) bool { return !slices.Contains(preview.Impact.Kinds, kind) }) {
+	} else if slices.ContainsFunc(actual.Impact.Kinds, func(kind session.ImpactKind) bool { return !slices.Contains(preview.Impact.Kinds, kind) }) {
 		s.t.Errorf("%s: the preview has the impact %v, but the plan has %+v", name, preview.Impact.Kinds, *actual.Impact)
 	}
 }
