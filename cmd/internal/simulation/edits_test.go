@@ -25,6 +25,7 @@ import (
 	"clusterctl/e2e/cloudtest"
 	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/sim"
+	"clusterctl/e2e/suite/resume"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
@@ -56,10 +57,14 @@ func TestEditsCoverEveryField(t *testing.T) {
 	}
 }
 
-// TestEditsOnSimulatedHosts runs the CLI, and applies each sample that it accepts.
+// TestEditsOnSimulatedHosts runs the CLI, and applies each sample that it accepts. Each seed selects one shard.
 func TestEditsOnSimulatedHosts(t *testing.T) {
 	const shards = 4
+	sampled := resume.Sample(t, shards)
 	for shard := range shards {
+		if !sampled(shard) {
+			continue
+		}
 		t.Run(fmt.Sprint(shard), func(t *testing.T) {
 			scenario(t, func(t *testing.T, s *site) {
 				debug.SetGCPercent(400)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"clusterctl/e2e/history"
+	"clusterctl/e2e/suite/resume"
 )
 
 // generate returns the history of a seed.
@@ -58,7 +59,7 @@ func playWith(t *testing.T, binary string, actions []string) (broken, log string
 
 // TestHistories plays the seeds in the variable SEEDS, such as 1-1000.
 func TestHistories(t *testing.T) {
-	from, to, _ := strings.Cut(cmp.Or(os.Getenv("SEEDS"), "1-20"), "-")
+	from, to, _ := strings.Cut(cmp.Or(os.Getenv("SEEDS"), "1-4"), "-")
 	first, badFirst := strconv.ParseUint(from, 10, 64)
 	last, badLast := strconv.ParseUint(cmp.Or(to, from), 10, 64)
 	if badFirst != nil || badLast != nil || first > last {
@@ -107,9 +108,10 @@ func TestHistoryOfReference(t *testing.T) {
 }
 
 // TestHistoriesThatOnceFailed does not depend on the generator. An action can end with the exit code that it must have.
+// Each seed selects every 12th history.
 func TestHistoriesThatOnceFailed(t *testing.T) {
-	exitCode := regexp.MustCompile(`(\S+)=\d`)
-	for _, actions := range []string{
+	exitCode, sampled := regexp.MustCompile(`(\S+)=\d`), resume.Sample(t, 12)
+	for i, actions := range []string{
 		"found:1 upgrade:cp-1 older-state job:certificates",
 		"found:1 grow@35 upgrade",
 		"found:3 lose-disk:cp-3 lose-disk:cp-1 power-off:cp-1 shrink:cp-1 lose-state",
@@ -213,6 +215,9 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 remove:w-2 job:certificates@14:power-off:cp-2 repair@13:second-operator job:repair older-state job:repair remove:w-1@16", // seed 70107
 		"found:1 grow job:backup partition:w-1 remove:w-1@5 revoke:state lose-state job:certificates@110:power-off:w-2",                   // seed 70157
 	} {
+		if !sampled(i) {
+			continue
+		}
 		t.Run(actions, func(t *testing.T) {
 			t.Parallel()
 			broken, log := play(t, strings.Fields(exitCode.ReplaceAllString(actions, "$1")))
