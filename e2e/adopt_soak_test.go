@@ -9,8 +9,8 @@ import (
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/kubeadm"
 	"clusterctl/e2e/suite/resume"
-	"clusterctl/phases"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/workflows/adoption"
 )
 
 //suite:make former-bundle
@@ -115,7 +115,7 @@ func TestAdoptAfterKills(t *testing.T) {
 		}
 	}
 	sampled := resume.Sample(t, 12)
-	for i, phase := range phases.Adopt() {
+	for i, phase := range adoption.Runbook() {
 		if !sampled(i) {
 			continue
 		}
@@ -135,16 +135,16 @@ func TestAdoptAfterKills(t *testing.T) {
 		a.VerifyRolledBack(t)
 	})
 	step("resume adopt", func(t *testing.T) {
-		inEach(t, phases.Adopt())
+		inEach(t, adoption.Runbook())
 		a.VerifyAdopted(t)
 	})
 	step("resume rollback", func(t *testing.T) {
-		inEach(t, phases.RollBack(), "--rollback")
+		inEach(t, adoption.RollBackRunbook(), "--rollback")
 		a.VerifyRolledBack(t)
 	})
 	step("resume finalize", func(t *testing.T) {
 		a.Adopt(t)
-		inEach(t, phases.Finalize(), "--finalize")
+		inEach(t, adoption.FinalizeRunbook(), "--finalize")
 		a.VerifyAdopted(t)
 		a.VerifyPodsKept(t)
 	})

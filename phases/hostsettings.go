@@ -11,8 +11,8 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-// hostSettingWaves installs the packages on all hosts before any unit restarts, and then applies the other settings.
-func hostSettingWaves(c *cluster.Model) []engine.Wave {
+// HostSettingWaves installs the packages on all hosts before any unit restarts, and then applies the other settings.
+func HostSettingWaves(c *cluster.Model) []engine.Wave {
 	var records, packages, system []resource.Resource
 	for _, h := range c.InScope(c.Inventory.Hosts) {
 		config := hostconfig.Of(c.Node(h))

@@ -63,8 +63,8 @@ func join(c *cluster.Model, h inventory.Host, wants []resource.Resource) []engin
 	var waves []engine.Wave
 	if !c.Learner(h) {
 		if _, there := c.Etcd.Members.Find(h.Name, url); there { // one that never started, lost its data, or is replaced
-			none := resource.NoMember{Name: h.Name, PeerURL: url, Learner: !c.Rejoins(h.Name)}
-			waves = append(waves, engine.Wave{Resources: []resource.Resource{none}, Why: "the host joins as a new member"})
+			NoWaves := resource.NoMember{Name: h.Name, PeerURL: url, Learner: !c.Rejoins(h.Name)}
+			waves = append(waves, engine.Wave{Resources: []resource.Resource{NoWaves}, Why: "the host joins as a new member"})
 		}
 		waves = append(waves,
 			engine.Wave{Resources: []resource.Resource{resource.Aside{Host: h.Name}}, Why: "stale etcd data"},

@@ -26,7 +26,7 @@ func leaveWaves(now cluster.Departure) func(*cluster.Model) ([]engine.Wave, erro
 		}
 		for _, l := range c.Leaving {
 			if l.AwaitsAPI && now == cluster.Early {
-				waves = append(waves, withoutMember(l.Host))
+				waves = append(waves, WithoutMember(l.Host))
 			}
 		}
 		for _, l := range c.LeaveOrder(now) {
@@ -45,11 +45,11 @@ func leaveWaves(now cluster.Departure) func(*cluster.Model) ([]engine.Wave, erro
 // retire takes the etcd member off a control plane that stays: API servers know the others by then.
 func retire(h inventory.Host) []engine.Wave {
 	stopped, gone := etcd.Left(h.Name)
-	return []engine.Wave{withoutMember(h), {Resources: stopped}, {Resources: gone}}
+	return []engine.Wave{WithoutMember(h), {Resources: stopped}, {Resources: gone}}
 }
 
-// withoutMember removes a host's member while the others have quorum.
-func withoutMember(h inventory.Host) engine.Wave {
+// WithoutMember removes a host's member while the others have quorum.
+func WithoutMember(h inventory.Host) engine.Wave {
 	member := resource.NoMember{Name: h.Name, PeerURL: cluster.PeerURL(h)}
 	return engine.Wave{Resources: []resource.Resource{member}, Entry: func(e *engine.Env) []health.Condition {
 		return []health.Condition{gate.QuorumWithout(e, member)}
@@ -64,7 +64,7 @@ func leave(c *cluster.Model, l cluster.Leaver) []engine.Wave {
 		add(resource.NoPods{Node: l.Host.Name})
 	}
 	if l.Host.Role != inventory.Worker && !c.Inventory.ExternalEtcd {
-		waves = append(waves, withoutMember(l.Host))
+		waves = append(waves, WithoutMember(l.Host))
 	}
 	if !l.Away {
 		add(c.Vacant(l.Host, c.Purge))

@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
+	"clusterctl/phases/workflows/replace"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 )
@@ -139,7 +140,7 @@ func TestDrainNeedsNoLoginAndCountsStandbyHosts(t *testing.T) {
 	c.Replace = cluster.Replacement{Host: h.Name, CanDeleteMachine: true, Failed: true}
 	for _, ready := range []bool{true, false} {
 		c.Hosts = map[string]cluster.HostStatus{h.Name: {Condition: cluster.NotCreated, NodeReady: ready}, "worker-2": {Condition: cluster.Standby, Scope: cluster.Excluded}}
-		replaced := check.Evacuated(phasetest.PlanOf(t, c, phases.Retire(), nil))
+		replaced := check.Evacuated(phasetest.PlanOf(t, c, replace.RetireRunbook(), nil))
 		if removed := c.DrainsBeforeRemoval(cluster.Leaver{Host: h, Away: true}); removed != ready || slices.Contains(replaced, h.Name) != ready {
 			t.Errorf("Ready %v: a removal drains: %v, a replacement drains %v", ready, removed, replaced)
 		}

@@ -22,7 +22,6 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/e2e/phasetest"
-	"clusterctl/phases"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
@@ -31,6 +30,7 @@ import (
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/storage/state"
 	"clusterctl/phases/workflows/defrag"
+	"clusterctl/phases/workflows/restore"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
@@ -236,7 +236,7 @@ func (m *etcdHosts) restore(dir *state.Dir, b cluster.Backup, first, cut int) er
 		m.open(h)
 		reports[h.Name] = observe.Report{}
 	}
-	env, err := engine.NewEnv(c, host.NewPool(c.Known(), func(h inventory.Host) host.Host { return m.open(h) }), phases.Restore())
+	env, err := engine.NewEnv(c, host.NewPool(c.Known(), func(h inventory.Host) host.Host { return m.open(h) }), restore.Runbook())
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -246,7 +246,7 @@ func (m *etcdHosts) restore(dir *state.Dir, b cluster.Backup, first, cut int) er
 	ctx, cancel := context.WithCancel(m.t.Context())
 	defer cancel()
 	done := 0
-	err = engine.Apply(ctx, env, phasetest.PlanOf(m.t, c, onlyEtcd(phases.Restore()), c.Facts), 1, event.Discard, func(_, _, _, _ string) {
+	err = engine.Apply(ctx, env, phasetest.PlanOf(m.t, c, onlyEtcd(restore.Runbook()), c.Facts), 1, event.Discard, func(_, _, _, _ string) {
 		if done++; done == cut {
 			cancel()
 		}

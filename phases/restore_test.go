@@ -23,6 +23,7 @@ import (
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
+	"clusterctl/phases/workflows/restore"
 )
 
 // restoring is a cluster of three control planes that runs and gets the data of a backup.
@@ -53,7 +54,7 @@ func TestNothingStopsBeforeTheBackupIsProvenEverywhere(t *testing.T) {
 	order := []string{"restored", "stop writers", "stop etcd", "data", "start etcd", "start writers"}
 	counts := make([]int, len(order))
 	at := 0
-	for s := range engine.Each(phasetest.PlanOf(t, c, phases.Restore(), facts)) {
+	for s := range engine.Each(phasetest.PlanOf(t, c, restore.Runbook(), facts)) {
 		what := string(s.Key.Kind)
 		if s.Key.Kind == resource.KindUnit || s.Key.Kind == resource.KindNoUnit {
 			what = string(s.Verb) + " writers"
@@ -80,7 +81,7 @@ func TestNoWorkerStepRunsWhileARestoreHasTheControlPlaneStopped(t *testing.T) {
 	c, facts := restoring(t)
 	worker, stopped := c.Inventory.Workers()[0].Name, false
 	maps.DeleteFunc(facts, func(k resource.Key, _ resource.Fact) bool { return k.Host == worker && k.Kind == resource.KindImage })
-	for s := range engine.Each(phasetest.PlanOf(t, c, phases.Restore(), facts)) {
+	for s := range engine.Each(phasetest.PlanOf(t, c, restore.Runbook(), facts)) {
 		if stopped = stopped || s.Verb == plan.Stop; stopped && s.Key.Host == worker {
 			t.Errorf("%s %s on %s", s.Verb, s.Want.Title(), worker)
 		}
@@ -93,7 +94,7 @@ func TestNoWorkerStepRunsWhileARestoreHasTheControlPlaneStopped(t *testing.T) {
 // Hosts are probed for what a runbook wants before their versions are known. Anything that it wants only afterwards would
 // look absent and be installed again.
 func TestRunbooksProbeEverythingThatTheyPlan(t *testing.T) {
-	for name, runbook := range map[string][]engine.Phase{"up": phases.Up(), "restore": phases.Restore()} {
+	for name, runbook := range map[string][]engine.Phase{"up": phases.Up(), "restore": restore.Runbook()} {
 		c, _ := restoring(t)
 		before, err := engine.Wants(c, runbook)
 		if err != nil {

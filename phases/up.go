@@ -30,15 +30,15 @@ func Up() []engine.Phase {
 		{Name: "apiserver", Doc: "start or update API servers", Waves: apiServerWaves},
 		{Name: "runtime", Doc: "set up the container runtime, images and the node-local API load balancer", Waves: runtimeWaves},
 		{Name: "controllers", Doc: "start or update controller managers and schedulers", Waves: controllerWaves, Gates: gate.ControllerLease},
-		{Name: "ready", Doc: "wait for the control plane", Waves: none, Gates: gate.ControlPlane},
+		{Name: "ready", Doc: "wait for the control plane", Waves: NoWaves, Gates: gate.ControlPlane},
 		{Name: "objects", Doc: "apply RBAC for nodes and users, and repair the configuration of bundled add-ons", Waves: bootstrapObjects, Replan: true},
-		{Name: "nodes", Doc: "start or update kubelets, kube-proxy and the pod network", Waves: nodeWaves, Gates: gate.Nodes},
+		{Name: "nodes", Doc: "start or update kubelets, kube-proxy and the pod network", Waves: NodeWaves, Gates: gate.Nodes},
 		{Name: "renewal", Doc: "set up automatic certificate renewal", Waves: only(cluster.Everything, renewal.Component{}.Name())},
 		{Name: "gone", Doc: "remove unreachable hosts and failed workers that are no longer in the spec", Waves: leaveWaves(cluster.Gone)},
 		{Name: "addons", Doc: "apply add-ons", Waves: addonWaves, Gates: gate.Addons},
 		{Name: "leave", Doc: "drain and remove reachable hosts that are no longer in the spec", Waves: leaveWaves(cluster.Late), Replan: true, NeedsAPI: true},
 		{Name: "obsolete", Doc: "delete objects that are no longer in the spec", Waves: obsoleteWaves, NeedsAPI: true},
-		{Name: "verify", Doc: "run all health checks", Waves: none, Gates: gate.Verify},
+		{Name: "verify", Doc: "run all health checks", Waves: NoWaves, Gates: gate.Verify},
 	}
 }
 
@@ -59,9 +59,9 @@ func detached(gates func(*engine.Env, inventory.Host) []health.Condition, names 
 // while the rest travels.
 func programWaves(c *cluster.Model) ([]engine.Wave, error) {
 	if len(c.Running) == 0 || c.Running.None() {
-		return only(artifacts, planePrograms...)(c)
+		return only(IsArtifact, planePrograms...)(c)
 	}
-	return only(artifacts)(c)
+	return only(IsArtifact)(c)
 }
 
 // apiServerWaves: balancers that run know every API server before one that they know stops; on a way
@@ -104,7 +104,7 @@ func controllerWaves(c *cluster.Model) ([]engine.Wave, error) {
 // runtimeWaves: programs of everything, then what runs containers, on hosts that are no nodes yet. On those that are,
 // it is restarted together with the kubelet: see nodeWaves.
 func runtimeWaves(c *cluster.Model) ([]engine.Wave, error) {
-	programs, err := only(artifacts)(c)
+	programs, err := only(IsArtifact)(c)
 	if err != nil {
 		return nil, err
 	}
@@ -115,9 +115,8 @@ func runtimeWaves(c *cluster.Model) ([]engine.Wave, error) {
 // runtimeUnits are what a kubelet needs on its host.
 var runtimeUnits = []string{"containerd", "clusterctl-balancer"}
 
-func none(*cluster.Model) ([]engine.Wave, error) { return nil, nil }
-
-func artifacts(r resource.Resource) bool {
+// IsArtifact reports whether a resource is a binary or a link to one.
+func IsArtifact(r resource.Resource) bool {
 	k := r.Key().Kind
 	return k == resource.KindArtifact || k == resource.KindLink
 }
@@ -166,12 +165,12 @@ func bootstrapObjects(c *cluster.Model) ([]engine.Wave, error) {
 	return []engine.Wave{{Resources: slices.Concat(rs, identity, cloud, metrics, c.AddonRepairs())}}, err
 }
 
-// nodeWaves: the pod network's program begins and waits for its node, a kubelet registers it, then labels follow, and
+// NodeWaves: the pod network's program begins and waits for its node, a kubelet registers it, then labels follow, and
 // only where the network works its configuration, which makes the node Ready: no pod meets a half-made
 // network. A program that runs is restarted behind the kubelet: that waits until it is ready. A host that is a node
 // already is restarted in one pass: its pods leave once, where they must, everything on it changes, and they may come
 // again.
-func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
+func NodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 	before, err := c.NodeIdentity() // A new machine cannot register until the policy has its provider ID.
 	if err != nil {
 		return nil, err
@@ -258,15 +257,15 @@ func obsoleteWaves(c *cluster.Model) ([]engine.Wave, error) {
 
 // osWaves: first of all a host writes down what will be put on it, then come its own settings.
 func osWaves(c *cluster.Model) ([]engine.Wave, error) {
-	waves, err := baseWaves(c)
+	waves, err := BaseWaves(c)
 	if err != nil {
 		return nil, err
 	}
-	return append(waves, hostSettingWaves(c)...), nil
+	return append(waves, HostSettingWaves(c)...), nil
 }
 
-// baseWaves is the phase os without the host settings.
-func baseWaves(c *cluster.Model) ([]engine.Wave, error) {
+// BaseWaves is the phase os without the host settings.
+func BaseWaves(c *cluster.Model) ([]engine.Wave, error) {
 	waves, err := only(cluster.Everything, "os")(c)
 	if err != nil {
 		return nil, err

@@ -8,9 +8,9 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/e2e/phasetest"
 	"clusterctl/e2e/sandbox"
-	"clusterctl/phases"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/storage/state"
+	workflow "clusterctl/phases/workflows/adoption"
 )
 
 // kubeadmHost returns the only control-plane host of a kubeadm cluster, and the commands that convert it and roll it back.
@@ -36,8 +36,8 @@ func kubeadmHost(t *testing.T) (s scenario, adopt, rollBack command) {
 	for _, name := range adoption.StaticPods() {
 		s.files[adoption.Manifest(name)] = sandbox.Text("kubeadm's " + name)
 	}
-	return s, command{desired, cluster.Request{AdoptionStep: cluster.Convert}, phases.Adopt()},
-		command{desired, cluster.Request{AdoptionStep: cluster.RollBack}, phases.RollBack()}
+	return s, command{desired, cluster.Request{AdoptionStep: cluster.Convert}, workflow.Runbook()},
+		command{desired, cluster.Request{AdoptionStep: cluster.RollBack}, workflow.RollBackRunbook()}
 }
 
 func adoptionResumed(t *testing.T) scenario {
@@ -61,7 +61,7 @@ func adoptionRollback(t *testing.T) scenario {
 func adoptionFinalized(t *testing.T) scenario {
 	s, adopt, _ := kubeadmHost(t)
 	s.files["/var/lib/kubelet/pki/kubelet.key"] = sandbox.Text("key")
-	s.interrupted = command{adopt.desired, cluster.Request{AdoptionStep: cluster.Finalize, Defaults: release.AllDefaults}, phases.Finalize()}
+	s.interrupted = command{adopt.desired, cluster.Request{AdoptionStep: cluster.Finalize, Defaults: release.AllDefaults}, workflow.FinalizeRunbook()}
 	s.next = s.interrupted
 	return s.after(t, adopt)
 }

@@ -9,16 +9,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/invopop/jsonschema"
+	"github.com/spf13/cobra"
+
 	"clusterctl/components"
 	"clusterctl/e2e/golden"
 	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/workflows/adoption"
+	"clusterctl/phases/workflows/down"
+	"clusterctl/phases/workflows/reboot"
+	"clusterctl/phases/workflows/restore"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/spec"
-
-	"github.com/invopop/jsonschema"
-	"github.com/spf13/cobra"
 )
 
 // TestReferenceIsCurrent compares the generated pages with the code. "make docs" rewrites them.
@@ -164,7 +168,7 @@ func checksReference(_ *testing.T, p *referencePage) {
 	p.paragraphs("## Cluster check codes",
 		"Blocking checks run during planning and again under the cluster lock. `doctor` runs all applicable checks.")
 	p.table("Code", "Requirement", "Commands blocked on failure")
-	for _, c := range check.Checks() {
+	for _, c := range slices.Concat(check.Checks(), adoption.Checks(), reboot.Checks()) {
 		var blocked []string
 		for operation, name := range map[check.Operation]string{check.Up: "`up`, `upgrade`, `replace`", check.Rotate: "`certs rotate`", check.Restore: "`etcd restore`", check.Reboot: "`reboot`"} {
 			if c.Blocks&operation != 0 {
@@ -196,8 +200,8 @@ func phasesReference(_ *testing.T, p *referencePage) {
 	}
 	list("up and upgrade", phases.Up())
 	p.paragraphs("Before these, progress shows `hosts` while the provider creates hosts, and `preflight` while the checks run again under the lock.")
-	list("etcd restore", phases.Restore())
-	list("down", phases.Down())
+	list("etcd restore", restore.Runbook())
+	list("down", down.Runbook())
 }
 
 func portsReference(t *testing.T, p *referencePage) {

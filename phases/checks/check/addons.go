@@ -19,7 +19,7 @@ import (
 
 // JudgeAddons warns of people's own add-ons that this run has not changed and that are out of order.
 func JudgeAddons(ctx context.Context, e *engine.Env) []finding.Finding {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	var out []finding.Finding
 	for _, a := range e.Addons() {
@@ -48,11 +48,11 @@ func JudgeRoles(ctx context.Context, e *engine.Env) []finding.Finding {
 	if len(given) == 0 {
 		return nil
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	roles, err := e.Kube.RbacV1().ClusterRoles().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return unchecked("", "the roles in spec.access", err)
+		return Unchecked("", "the roles in spec.access", err)
 	}
 	for _, r := range roles.Items {
 		delete(given, r.Name)

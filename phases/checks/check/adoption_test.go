@@ -1,41 +1,13 @@
 package check
 
 import (
-	"errors"
-	"slices"
-	"strings"
 	"testing"
-	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/e2e/phasetest"
-	"clusterctl/phases/clients/etcdapi"
-	"clusterctl/phases/engine"
-	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
-	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
+	"clusterctl/provision/spec"
 )
-
-// adoptedCluster is the input of "up" on a converted cluster with one control-plane host and one worker.
-func adoptedCluster(t *testing.T) Input {
-	t.Helper()
-	c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.OldVersion, 1, 1, ""), phasetest.NewSecrets(t))
-	c.Before.Hosts = slices.Clone(c.Inventory.Hosts)
-	c.Adoption = &state.Adoption{Stage: state.Converted, Expires: time.Now().Add(time.Hour), Settings: cluster.AdoptionSettings(c.Spec)}
-	c.Etcd.Members = etcdapi.Members{{Name: "cp-1", Voter: true, Alive: true, PeerURL: cluster.PeerURL(c.Inventory.Hosts[0])}}
-	return Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c}}, Operation: Up}
-}
-
-// requireOnly expects one finding with the text, or none if the text is empty.
-func requireOnly(t *testing.T, found []finding.Finding, text string) {
-	t.Helper()
-	if text == "" && len(found) > 0 || text != "" && (len(found) != 1 || !strings.Contains(found[0].Text(), text)) {
-		t.Errorf("got %v, want %q", found, text)
-	}
-}
 
 func TestOpenAdoptionRefusesWhatPreventsARollback(t *testing.T) {
 	at := func(stage state.AdoptionStage, step cluster.AdoptionStep) func(*Input) {
@@ -65,20 +37,12 @@ func TestOpenAdoptionRefusesWhatPreventsARollback(t *testing.T) {
 	}
 }
 
-func TestAdoptionNeedsAHealthyCluster(t *testing.T) {
-	for want, change := range map[string]func(*Input){
-		"": func(*Input) {},
-		"unhealthy: connection refused; repair the cluster, then run the same command again": func(in *Input) { in.Observed.APIError = errors.New("connection refused") },
-		"cp-1 has no healthy voting etcd member":                                             func(in *Input) { in.Cluster.Etcd.Members[0].Alive = false },
-		"is not a control-plane node": func(in *Input) {
-			in.Cluster.Etcd.Members = append(in.Cluster.Etcd.Members, etcdapi.Entry{Name: "old", Voter: true})
-		},
-		"node worker-1 is not Ready": func(in *Input) {
-			in.Observed.Nodes = &corev1.NodeList{Items: []corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "worker-1"}}}}
-		},
-	} {
-		in := adoptedCluster(t)
-		change(&in)
-		requireOnly(t, adoptionHealth(t.Context(), in), want)
+func TestSpecFilesThatNewHostsLackAreNamed(t *testing.T) {
+	for step, lack := range map[cluster.AdoptionStep]string{cluster.Convert: "new hosts will not have", 0: "this host does not have"} {
+		in := adoptionStep(t, step, map[string]string{"/etc/provider.yaml": "ca: /etc/site.crt", "/etc/site.crt": "x", "/etc/managed": "x"})
+		in.Cluster.Spec.Spec.Kubernetes.KubeletArgs = map[string]string{"provider": "/etc/provider.yaml", "other": "/etc/managed", "kubelet-cgroups": "/system.slice"}
+		in.Cluster.Spec.Spec.Host.Files = []spec.HostFile{{Path: "/etc/managed"}}
+		requireResults(t, specFiles, in, "warning: --provider of kubelet refers to /etc/provider.yaml, /etc/site.crt, which "+lack+
+			"; install the files with spec.host.files or spec.host.packages, or copy them to each host before you add it")
 	}
 }

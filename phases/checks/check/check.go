@@ -17,6 +17,9 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
 )
 
 // Operation is a set of operations that change a cluster.
@@ -104,30 +107,30 @@ type Func func(context.Context, Input) ([]finding.Finding, error)
 // Plan runs the checks that block an operation and those that warn about its plan.
 func Plan(ctx context.Context, op Operation, in Input) ([]finding.Finding, error) {
 	in.Operation = op
-	return run(ctx, in, func(c Check) bool { return c.Blocks&op != 0 || c.InPlan.holds(in) })
+	return Selected(ctx, in, func(c Check) bool { return c.Blocks&op != 0 || c.InPlan.holds(in) })
 }
 
 // Blocking runs the checks that block an operation.
 func Blocking(ctx context.Context, op Operation, in Input) ([]finding.Finding, error) {
 	in.Operation = op
-	return run(ctx, in, func(c Check) bool { return c.Blocks&op != 0 })
+	return Selected(ctx, in, func(c Check) bool { return c.Blocks&op != 0 })
 }
 
 // State runs the checks of how the state is stored, which need no survey.
 func State(ctx context.Context, in Input) ([]finding.Finding, error) {
-	return run(ctx, in, func(c Check) bool { return c.Code == stateEncryptionCheck || c.Code == recipientsCheck })
+	return Selected(ctx, in, func(c Check) bool { return c.Code == stateEncryptionCheck || c.Code == recipientsCheck })
 }
 
 // AfterRun runs the checks that warn at the end of a run.
 func AfterRun(ctx context.Context, in Input) ([]finding.Finding, error) {
 	in.afterRun, in.dnsTimeout = true, time.Second // An air-gapped cluster waits this long in every run.
-	return run(ctx, in, func(c Check) bool { return c.AfterRun.holds(in) })
+	return Selected(ctx, in, func(c Check) bool { return c.AfterRun.holds(in) })
 }
 
 // Doctor runs all checks, whatever they block.
 func Doctor(ctx context.Context, _ Operation, in Input) ([]finding.Finding, error) {
 	in.dnsTimeout = 6 * time.Second
-	found, err := run(ctx, in, func(Check) bool { return true })
+	found, err := Selected(ctx, in, func(Check) bool { return true })
 	table := Checks()
 	for i, f := range found {
 		if slices.ContainsFunc(table, func(c Check) bool { return c.Code == f.Code && c.Unhealthy }) {
@@ -137,7 +140,8 @@ func Doctor(ctx context.Context, _ Operation, in Input) ([]finding.Finding, erro
 	return finding.Ignore(found, in.Cluster.Spec.Spec.Host.IgnorePreflight), err
 }
 
-func run(ctx context.Context, in Input, selected func(Check) bool) ([]finding.Finding, error) {
+// Selected runs the checks that a function selects, starting with those of the workflow.
+func Selected(ctx context.Context, in Input, selected func(Check) bool) ([]finding.Finding, error) {
 	var out []finding.Finding
 	for _, c := range slices.Concat(in.Own, Checks()) {
 		if !selected(c) || c.Needs != nil && !c.Needs(in) {
@@ -153,4 +157,21 @@ func run(ctx context.Context, in Input, selected func(Check) bool) ([]finding.Fi
 		}
 	}
 	return finding.Ignore(out, in.Cluster.Spec.Spec.Host.IgnorePreflight), nil
+}
+
+// OnNodes runs a check on each reachable node in the run's scope.
+func OnNodes(ctx context.Context, in Input, check func(inventory.Host, host.Host) ([]finding.Finding, error)) ([]finding.Finding, error) {
+	nodes := in.Cluster.Where(in.Cluster.Inventory.Nodes(), func(s cluster.HostStatus) bool { return s.InScope() && s.Condition.Responds() })
+	found := make([][]finding.Finding, len(nodes))
+	err := fanout.Each(ctx, max(in.Parallel, 1), nodes, func(i int, h inventory.Host) error {
+		handle, err := in.Hosts.Get(h.Name)
+		if err == nil {
+			found[i], err = check(h, handle)
+		}
+		for j := range found[i] {
+			found[i][j].Host = h.Name
+		}
+		return err
+	})
+	return slices.Concat(found...), err
 }

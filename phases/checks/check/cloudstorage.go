@@ -23,7 +23,7 @@ func cloudVolumes(ctx context.Context, in Input) []finding.Finding {
 	for s := range engine.Each(in.Planned) {
 		gone, ok := s.Want.(resource.NoObject)
 		if driver := csi.DriverOf(gone.Name); ok && driver != "" {
-			ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+			ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 			defer cancel()
 			return volumesOfDriver(ctx, in.Kube, driver)
 		}

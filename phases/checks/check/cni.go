@@ -39,7 +39,7 @@ func keptCNI(ctx context.Context, in Input) ([]finding.Finding, error) {
 
 // judgeCNI is keptCNI for a run that deletes these objects.
 func judgeCNI(ctx context.Context, e *engine.Env, deleted []resource.NoObject) ([]finding.Finding, error) {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	path, n := e.Cluster.Spec.Path, e.Cluster.Spec.Spec.Network
 	agents := []string{n.Agent()}
@@ -84,11 +84,11 @@ func removes(o resource.NoObject, d *appsv1.DaemonSet) bool {
 
 // podRange warns if a custom CNI assigns addresses outside podCIDR, which kube-proxy and the firewall rules rely on.
 func podRange(ctx context.Context, e *engine.Env) []finding.Finding {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	pods, err := e.Kube.CoreV1().Pods(coredns.Namespace).List(ctx, metav1.ListOptions{LabelSelector: coredns.Selector})
 	if err != nil {
-		return unchecked("", "the addresses of pods", err)
+		return Unchecked("", "the addresses of pods", err)
 	}
 	n := e.Cluster.Spec.Spec.Network
 	for _, p := range pods.Items {

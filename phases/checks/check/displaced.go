@@ -41,7 +41,7 @@ func displacedStuck(ctx context.Context, in Input) []finding.Finding {
 	if !displacesPods(in) {
 		return nil
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	displaced, options := Displaced(in.Planned, in.Observed), drainOptions(in)
 	options.Only = func(p *corev1.Pod) bool { return displaced[p.Spec.NodeName].Removes(p) }
@@ -51,7 +51,7 @@ func displacedStuck(ctx context.Context, in Input) []finding.Finding {
 // strandedPods reports the workloads whose displaced pods no node accepts after the run. The rollout would evict them,
 // and then wait for them in vain.
 func strandedPods(ctx context.Context, in Input) ([]finding.Finding, error) {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	volumes, err := kube.ReadVolumeReach(ctx, in.Kube)
 	if err != nil {

@@ -103,7 +103,7 @@ var outageReasons = map[disruption.Harm]string{
 
 // workloadDowntime names the workloads that a run hurts.
 func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	f := finding.Finding{Check: "workload-downtime", Severity: finding.SeverityWarning}
 	fate, evicting := fates(in)

@@ -45,7 +45,7 @@ func ForeseeStuck(ctx context.Context, in Input, nodes []string) []finding.Findi
 	if len(nodes) == 0 {
 		return nil
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	options, c := drainOptions(in), in.Cluster
 	if workers := c.Inventory.Workers(); len(workers) > 0 && len(c.InScope(workers)) == 0 && !c.Spec.PlanesSchedulable() &&

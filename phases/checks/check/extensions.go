@@ -26,7 +26,7 @@ import (
 // do not answer, with the namespaces whose deletion waits for them, network policies that nobody enforces, and volumes that
 // drivers have left attached.
 func JudgeExtensions(ctx context.Context, e *engine.Env) []finding.Finding {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	var out []finding.Finding
 	for _, judge := range []func(context.Context, *engine.Env) ([]finding.Finding, error){judgeAPIs, judgePolicies, judgeExternalIPs, judgeAttachments} {
@@ -128,7 +128,7 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	if pods.Enforces == e.Cluster.Live.EnforcesPolicies || said || !pods.Brought() || !cluster.APIServerRuns(e.Cluster, facts) {
 		return nil
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	list, err := e.Kube.NetworkingV1().NetworkPolicies(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -165,16 +165,16 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	if len(loses) == 0 {
 		return nil
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	all := metav1.ListOptions{}
 	wide, err := e.Kube.RbacV1().ClusterRoleBindings().List(ctx, all)
 	if err != nil {
-		return unchecked("", "the bindings of default ServiceAccounts", err)
+		return Unchecked("", "the bindings of default ServiceAccounts", err)
 	}
 	narrow, err := e.Kube.RbacV1().RoleBindings(metav1.NamespaceAll).List(ctx, all)
 	if err != nil {
-		return unchecked("", "the bindings of default ServiceAccounts", err)
+		return Unchecked("", "the bindings of default ServiceAccounts", err)
 	}
 	var used []string
 	note := func(binding string, subjects []rbacv1.Subject) {

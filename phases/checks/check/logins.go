@@ -54,7 +54,7 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 				err = s.ask(ctx, handle)
 			}
 			if host.IsTransport(err) {
-				found[i] = append(found[i], unchecked(h.Name, s.name, err)...)
+				found[i] = append(found[i], Unchecked(h.Name, s.name, err)...)
 			} else if err != nil {
 				found[i] = append(found[i], finding.Finding{Host: h.Name, Check: "logins", Severity: finding.SeverityWarning,
 					Message: fmt.Sprintf("the API server cannot use %s: %v", s.name, err),

@@ -30,13 +30,13 @@ func ownership(ctx context.Context, in Input) ([]finding.Finding, error) {
 	return append(foreignFiles(in), objects...), err
 }
 
-// isTool reports whether a path is that of a program or setting of which a node can have only one.
-func isTool(file string) bool {
+// IsTool reports whether a path is that of a program or setting of which a node can have only one.
+func IsTool(file string) bool {
 	return fileuse.Within(file, components.LinkDir, components.CNIBinDir, components.CNIConfDir, "/etc/containerd", "/etc/crictl.yaml")
 }
 
-// overwrites reports whether a step gives an existing file other content, and is not from the spec's host settings.
-func overwrites(s plan.Step) bool {
+// Overwrites reports whether a step gives an existing file other content, and is not from the spec's host settings.
+func Overwrites(s plan.Step) bool {
 	have, _, _ := strings.Cut(s.Have.Digest, " ")
 	want, _, _ := strings.Cut(s.Want.Digest(), " ")
 	return s.Verb == plan.Update && have != want && resource.SettingOf(s.Want) == nil &&
@@ -55,10 +55,10 @@ func foreignFiles(in Input) (out []finding.Finding) {
 		name, file, record := s.Key.Host, s.Key.Name, in.Cluster.Adoption.Host(s.Key.Host)
 		report := in.Observed.Reports[name]
 		switch {
-		case !in.Observed.NeverInstalled(s.Key), !overwrites(s) && !hidesUnit(s, in.Cluster.Facts):
+		case !in.Observed.NeverInstalled(s.Key), !Overwrites(s) && !hidesUnit(s, in.Cluster.Facts):
 		case adoption.IsStandard(file), slices.Contains(record.Files, file), slices.Contains(record.Masks, file):
 		case in.Cluster.Adoption == nil && len(report.Recorded) == 0 && report.CA != "": // Preflight decides whose host it is.
-		case isTool(file):
+		case IsTool(file):
 			tools[name] = append(tools[name], file)
 		case path.Dir(file) == components.UnitDir:
 			units[name] = append(units[name], path.Base(file))

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
 )
@@ -31,7 +32,7 @@ func TestOwnershipOfUnitsAndFiles(t *testing.T) {
 			in := adoptionStep(t, 0, nil)
 			in.Cluster.Adoption, in.Observed.Reports["cp-1"] = nil, observe.Report{Host: "cp-1", Recorded: tc.recorded}
 			in.Cluster.Facts = resource.Facts{resource.Unit{Host: "cp-1", Name: "etcd-backup.timer"}.Key(): {Exists: true}}
-			in.Planned = planWithFact(resource.Fact{Exists: !tc.packaged}, resource.File{Host: "cp-1", Path: tc.path})
+			in.Planned = phasetest.PlanWithFact(resource.Fact{Exists: !tc.packaged}, resource.File{Host: "cp-1", Path: tc.path})
 			requireResults(t, ownership, in, slices.Collect(strings.Lines(tc.want))...)
 		})
 	}
@@ -44,7 +45,7 @@ func TestOwnershipOfObjects(t *testing.T) {
 		t.Fatal(err)
 	}
 	foreign := resource.Fact{Exists: true, Foreign: true, Rejected: true}
-	in.Cluster.Spec.Spec.ControlPlane.ExposeMetrics, in.Planned = true, planWithFact(foreign, bindings[0])
+	in.Cluster.Spec.Spec.ControlPlane.ExposeMetrics, in.Planned = true, phasetest.PlanWithFact(foreign, bindings[0])
 	in.Cluster.Facts = resource.Facts{{Kind: resource.KindManifest, Name: "Service/kube-system/etcd-metrics"}: foreign}
 	requireResults(t, ownership, in, "warning: if it selects the component's pods, delete it, so that the next run creates one with the addresses of the hosts",
 		"error: which clusterctl did not create; delete the object, or turn off the add-on that needs its name; ")
@@ -57,7 +58,7 @@ func TestOwnershipOfObjects(t *testing.T) {
 func TestDNSAddressOfAnExistingServiceCannotChange(t *testing.T) {
 	in := adoptionStep(t, 0, nil)
 	service := resource.Manifest{Object: resource.Leftover{APIVersion: "v1", Kind: "Service", Namespace: "kube-system", Name: "kube-dns"}.Object()}
-	in.Planned = planWithFact(resource.Fact{Exists: true, Active: true, Rejected: true, Cause: resource.Immutable}, resource.Unit{Host: "cp-1", Name: "kubelet.service"}, service)
+	in.Planned = phasetest.PlanWithFact(resource.Fact{Exists: true, Active: true, Rejected: true, Cause: resource.Immutable}, resource.Unit{Host: "cp-1", Name: "kubelet.service"}, service)
 	requireResults(t, plain(rejectedManifests), in,
 		"error: set spec.addons.dns.address to the cluster IP of the Service; to move cluster DNS to a free address, delete the Service, and recreate all pods after the run")
 }

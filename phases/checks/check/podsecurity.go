@@ -42,7 +42,7 @@ func podSecurity(ctx context.Context, in Input) []finding.Finding {
 
 // inadmissible reports running pods that Pod Security would reject. They are errors if the run moves pods.
 func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Finding {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	admission, err := e.PodSecurity(ctx)
 	wanted, complies := admission.Level, api.LevelBaseline
@@ -64,7 +64,7 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 		})
 	}
 	if err != nil {
-		return unchecked("", "whether running pods pass Pod Security admission", err)
+		return Unchecked("", "whether running pods pass Pod Security admission", err)
 	}
 	if first == "" {
 		return nil

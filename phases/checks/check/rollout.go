@@ -78,7 +78,7 @@ func rolloutChecks(ctx context.Context, in Input) []finding.Finding {
 		}
 		out = append(out, f)
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	for i, c := range s.Spec.UpgradePolicy.Checks {
 		skip := remedy.Do("correct the check").Then("to continue without it, add --skip-check %s", c.Name)

@@ -26,7 +26,7 @@ func specFiles(ctx context.Context, in Input) ([]finding.Finding, error) {
 	if c.Spec.Spec.Provider.SSH == nil || len(running) == 0 || len(running) == len(nodes) && !c.StartsAdoption() {
 		return nil, nil
 	}
-	return onNodes(ctx, in, func(h inventory.Host, handle host.Host) ([]finding.Finding, error) {
+	return OnNodes(ctx, in, func(h inventory.Host, handle host.Host) ([]finding.Finding, error) {
 		var users []fileuse.User
 		var err error
 		lack := "new hosts will not have"
@@ -39,7 +39,7 @@ func specFiles(ctx context.Context, in Input) ([]finding.Finding, error) {
 			users, err = missingFiles(ctx, in, h, running[peer], fileuse.On(handle))
 		}
 		if err != nil {
-			return unchecked(h.Name, "the files that the spec names", err), nil
+			return Unchecked(h.Name, "the files that the spec names", err), nil
 		}
 		return lackingFiles(users, lack), nil
 	})

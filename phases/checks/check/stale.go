@@ -87,7 +87,7 @@ func onlyInBackup(ctx context.Context, e *engine.Env, node string) bool {
 	if e.Cluster.RestoredAt.IsZero() {
 		return false
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	if _, removed := (inventory.Inventory{Hosts: e.Cluster.Uncleaned}).Get(node); removed {
 		if n, err := e.Node(ctx, node); err == nil && n.CreationTimestamp.Time.Before(e.Cluster.RestoredAt) {

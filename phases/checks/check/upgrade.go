@@ -20,13 +20,13 @@ import (
 	"clusterctl/provision/timescale"
 )
 
-// readinessTimeout limits how long a check waits for the next response of the API.
-const readinessTimeout = 30 * time.Second
+// ReadinessTimeout limits how long a check waits for the next response of the API.
+const ReadinessTimeout = 30 * time.Second
 
 // LookForUpgrade asks etcd and the API for what may stand in the way of an upgrade.
 func LookForUpgrade(ctx context.Context, in Input) upgrade.Seen {
 	e, parallel := in.Env, in.Parallel
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	planes, members := e.Cluster.Inventory.ControlPlanes(), e.EtcdNames()
 	if c := e.Cluster; c.Etcd.Members.Alive() > 0 && !c.Inventory.ExternalEtcd { // A host that has yet to join is no part of the quorum.

@@ -230,7 +230,7 @@ func localVolumes(ctx context.Context, in Input) (out []finding.Finding) {
 	if len(hosts) == 0 {
 		return nil
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	var volumes []localVolume
 	err := in.Observed.APIError

@@ -9,7 +9,7 @@ import (
 
 // workloads judges what people run in the cluster.
 func workloads(ctx context.Context, in Input) []finding.Finding {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	found, err := in.Triage(ctx, in.Kube, in.Cluster.Spec.Path, drainOptions(in), in.Parallel)
 	if err != nil {

@@ -70,7 +70,7 @@ func zoneVolumes(ctx context.Context, in Input) []finding.Finding {
 	if len(lost) == 0 {
 		return nil
 	}
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
 	volumes, err := in.Kube.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/resource"
-	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
@@ -115,7 +114,7 @@ func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 	o := starter(t)
 	v := Run{Prepared: inputs.Prepared{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: o.Spec},
 		Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: resource.HoldsData + "everything in the namespace"}}}}}
-	restore := Run{Prepared: v.Prepared, Intent: Intent{Runbook: phases.Restore()}}
+	restore := Run{Prepared: v.Prepared, Intent: Intent{Runbook: []engine.Phase{{Name: "backup"}}}}
 	if restore.noteKept(); len(restore.Notes) > 0 {
 		t.Errorf("notes of a restore: %q", restore.Notes)
 	}

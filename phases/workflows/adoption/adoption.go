@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/command"
@@ -43,7 +42,7 @@ func Adopt(ctx context.Context, s session.Session) (*run.Result, error) {
 
 func conversion(s session.Session) run.Intent {
 	return run.Intent{
-		Command: command.Adopt, ScopeRow: scope.Create, Runbook: phases.Adopt(), Wholesale: true, FullSurvey: true,
+		Command: command.Adopt, Checks: Checks(), ScopeRow: scope.Create, Runbook: Runbook(), Wholesale: true, FullSurvey: true,
 		Inputs: atStep(cluster.Convert, nil), NeedsSnapshot: (*cluster.Model).StartsAdoption,
 		Question: fmt.Sprintf("Take over cluster %q from kubeadm?", s.Name()),
 		Notes: remedy.Notes(
@@ -61,7 +60,7 @@ func Finalize(ctx context.Context, s session.Session) (*run.Result, error) {
 		return nil, err
 	}
 	return run.Reconcile(ctx, s, run.Intent{
-		Command: command.Adopt, Runbook: phases.Finalize(), Primary: true, Wholesale: true, Inputs: atStep(cluster.Finalize, nil),
+		Command: command.Adopt, Checks: Checks(), Runbook: FinalizeRunbook(), Primary: true, Wholesale: true, Inputs: atStep(cluster.Finalize, nil),
 		Question: fmt.Sprintf("Finalize the adoption of cluster %q? It cannot return to kubeadm afterwards.", s.Name()),
 		Notes: remedy.Notes(
 			"each component restarts without kubeadm's files before they are deleted; with one control-plane host, the API is down while etcd and the API server restart",
@@ -86,7 +85,7 @@ func RollBack(ctx context.Context, s session.Session) (backups string, err error
 	}
 	s.State.Emergency = true
 	r, err := run.Inspect(ctx, s, run.Intent{
-		Command: command.Adopt, Runbook: phases.RollBack(), Operation: check.RollBack,
+		Command: command.Adopt, Checks: Checks(), Runbook: RollBackRunbook(), Operation: check.RollBack,
 		Wholesale: true, WithoutBundle: true, FullSurvey: true, Inputs: atStep(cluster.RollBack, nil),
 		Question: fmt.Sprintf("Return cluster %q to kubeadm?", s.Name()),
 		Notes:    remedy.Notes("at the end, clusterctl deletes its role bindings, its node labels and the cluster state; it keeps the state's etcd backups"),

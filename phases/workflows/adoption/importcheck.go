@@ -34,20 +34,20 @@ func CheckImport(ctx context.Context, s session.Session, imported kubeadm.Result
 	}
 	intent := conversion(s)
 	intent.Inputs, intent.Findings = atStep(cluster.Convert, imported.ImportFor(s.Spec, inv)), imported.Compare(s.Spec, inv, texts)
-	r, err := run.Inspect(ctx, s, intent, check.Import)
+	r, err := run.Inspect(ctx, s, intent, importChecks)
 	if err == nil {
 		r.Close()
 	}
 	if _, missing := errors.AsType[*bundle.NotBuiltError](err); missing || err == nil && lacksArchitecture(r.Model()) {
 		intent.WithoutBundle, s.Bundles = true, &session.Bundles{Source: s.Bundles.Source}
-		r, err = run.Inspect(ctx, s, intent, check.Import)
+		r, err = run.Inspect(ctx, s, intent, importChecks)
 	}
 	if err != nil {
 		return nil, err
 	}
 	r.Close()
 	found := slices.DeleteFunc(slices.Concat(r.Refusals, r.Findings), func(f finding.Finding) bool {
-		return slices.ContainsFunc(imported.Findings, f.Equal) || !f.Blocks() && !slices.Contains([]string{check.KubeadmFiles, check.Ownership, check.SpecFiles}, f.Code)
+		return slices.ContainsFunc(imported.Findings, f.Equal) || !f.Blocks() && !slices.Contains([]string{kubeadmFiles, check.Ownership, check.SpecFiles}, f.Code)
 	})
 	for i, f := range found {
 		if f.IsRefusal() { // Every blocker of an import has the same exit code.
@@ -66,5 +66,14 @@ func lacksArchitecture(c *cluster.Model) bool {
 	return slices.ContainsFunc(c.Inventory.Names(), func(name string) bool {
 		arch := c.HostFacts(name).Arch
 		return arch != "" && c.Programs[arch] == nil
+	})
+}
+
+// importChecks runs the checks that block an adoption, and the one for the files that new hosts lack.
+func importChecks(ctx context.Context, op check.Operation, in check.Input) ([]finding.Finding, error) {
+	in.Operation = op
+	return check.Selected(ctx, in, func(c check.Check) bool {
+		needsBundle := slices.Contains([]string{"arguments", "bundle", "upgrade-arguments"}, c.Code)
+		return (c.Blocks&op != 0 || c.Code == check.SpecFiles) && (!needsBundle || len(in.Bundles) > 0)
 	})
 }

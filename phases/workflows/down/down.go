@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/teardown"
 	"clusterctl/phases/model/command"
@@ -74,7 +73,7 @@ func remove(ctx context.Context, l *session.Locked, options Options) (err error)
 	if l.Spec.Spec.Provider.MakesHosts() {
 		err = screen.Phase("hosts", "removed with all data", func() error { return destroy(ctx, l.Session, screen) })
 	} else {
-		err = run.Connect(ctx, l.Session, intent(phases.Down()), func(r *run.Run) error {
+		err = run.Connect(ctx, l.Session, intent(Runbook()), func(r *run.Run) error {
 			r.Lock, r.Screen = l, screen
 			return cleanUp(ctx, r, options.Forget)
 		})

@@ -139,7 +139,7 @@ func runChecks(ctx context.Context, r *run.Run, checks run.Checks, seen cluster.
 	if err != nil {
 		return nil, err
 	}
-	found, err := checks(ctx, check.Reboot, check.Input{Env: r.Env, Observed: seen, SkipChecks: r.SkipChecks, Workloads: &p.workloads,
+	found, err := checks(ctx, check.Reboot, check.Input{Own: Checks(), Env: r.Env, Observed: seen, SkipChecks: r.SkipChecks, Workloads: &p.workloads,
 		Rebooted: slices.DeleteFunc(p.With(Verify), c.OnStandby), Drained: slices.DeleteFunc(p.With(Drain), c.OnStandby)})
 	return append(unfinished, found...), err
 }

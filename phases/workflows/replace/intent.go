@@ -36,7 +36,7 @@ func (r Request) replacement(s session.Session) cluster.Replacement {
 // retirement returns the intent of the first run, from that of the second.
 func retirement(s session.Session, intent run.Intent, replacement cluster.Replacement) run.Intent {
 	name := replacement.Host
-	intent.Target, intent.Runbook = name, append(phases.Retire(), phases.Up()...)
+	intent.Target, intent.Runbook = name, append(RetireRunbook(), phases.Up()...)
 	intent.Question = fmt.Sprintf("Replace %s in cluster %q?", name, s.Name())
 	intent.Machines = func(r *run.Run) {
 		replacement.Gone = replacement.Gone || r.Absent[name] == cluster.NotCreated

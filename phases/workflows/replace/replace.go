@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
@@ -104,7 +103,7 @@ func retire(ctx context.Context, r *run.Run, request Request) error {
 		return err
 	}
 	r.Lock.Equip(r.Env, r.Screen)
-	if err := engine.Apply(ctx, r.Env, r.Planned[:len(phases.Retire())], r.Parallel, r.Screen, r.Lock.Record); err != nil || !deletes {
+	if err := engine.Apply(ctx, r.Env, r.Planned[:len(RetireRunbook())], r.Parallel, r.Screen, r.Lock.Record); err != nil || !deletes {
 		return err
 	}
 	if err := r.Provider.(provision.Discarder).Discard(ctx, r.Spec, h.Name, r.Screen); err != nil {

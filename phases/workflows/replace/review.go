@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"clusterctl/components"
-	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/diagnostics/status"
@@ -86,7 +85,7 @@ func isHealthy(r *run.Run) bool {
 	case r.Condition(name).Absent() || r.LeftOut(name) || c.Etcd.Replacing == name:
 		return false
 	}
-	for s := range engine.Each(r.Planned[min(len(phases.Retire()), len(r.Planned)):]) {
+	for s := range engine.Each(r.Planned[min(len(RetireRunbook()), len(r.Planned)):]) {
 		if s.Key.Host == name || s.Key.Host == "" && s.Key.Name == name {
 			return false
 		}

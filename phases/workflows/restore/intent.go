@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
@@ -25,7 +24,7 @@ func baseIntent(isolated []string) run.Intent {
 // dataIntent returns the intent of the first run, which replaces etcd's data. It needs neither add-ons nor registry passwords.
 func dataIntent(s session.Session, snapshot *cluster.Backup, keys inputs.KeyChange) run.Intent {
 	out := baseIntent(nil)
-	out.Runbook, out.Operation, out.Wholesale = phases.Restore(), check.Restore, true
+	out.Runbook, out.Operation, out.Wholesale = Runbook(), check.Restore, true
 	out.Question, out.Notes = fmt.Sprintf("Overwrite the data of cluster %q with the backup?", s.Name()), remedy.Notes(keys.Notes...)
 	out.Remove.Postponed = true
 	out.Inputs = func(src *inputs.Sources) {

@@ -30,8 +30,8 @@ type Result struct {
 	From string // the source, which the operator may have chosen for --from latest
 }
 
-// Restore gives the etcd hosts of the spec the data of a backup, in two runs. The first run follows the runbook
-// phases.Restore: it stops the control plane, replaces the data, and starts the control plane again. The second run applies
+// Restore gives the etcd hosts of the spec the data of a backup, in two runs. The first run follows Runbook: it
+// stops the control plane, replaces the data, and starts the control plane again. The second run applies
 // the spec to the restored cluster, and prompts only for an impact that
 // the first plan lacked. If the spec has the backup's earlier minor version, the cluster
 // is downgraded to it. The same command continues an interrupted restore.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/phases"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/command"
@@ -64,7 +63,7 @@ func reissue(ctx context.Context, s session.Session, intent run.Intent) (result 
 	if err != nil {
 		return nil, err
 	}
-	intent.Runbook, intent.Remove = phases.Certificates(), run.Removal{}
+	intent.Runbook, intent.Remove = reissueRunbook(), run.Removal{}
 	r, err := run.Open(ctx, s, intent, inv)
 	if err != nil {
 		return nil, err

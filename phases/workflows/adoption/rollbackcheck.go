@@ -1,4 +1,4 @@
-package check
+package adoption
 
 import (
 	"cmp"
@@ -18,6 +18,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/resource"
+	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/fileuse"
 	"clusterctl/phases/model/kubeadm"
@@ -31,7 +32,7 @@ import (
 )
 
 // rollbackNeeds checks what kubeadm's components need, before the first of clusterctl's stops.
-func rollbackNeeds(ctx context.Context, in Input) ([]finding.Finding, error) {
+func rollbackNeeds(ctx context.Context, in check.Input) ([]finding.Finding, error) {
 	pending, proxies := map[string][]resource.Handback{}, map[string]bool{}
 	for s := range engine.Each(in.Planned) {
 		switch r := s.Want.(type) {
@@ -43,10 +44,10 @@ func rollbackNeeds(ctx context.Context, in Input) ([]finding.Finding, error) {
 	}
 	var out []finding.Finding
 	var proxyImages []string
-	if len(proxies) > 0 && apiResponds(in) {
+	if len(proxies) > 0 && in.Observed.APIError == nil {
 		proxyImages, out = proxyNeeds(ctx, in)
 	}
-	found, err := onNodes(ctx, in, func(h inventory.Host, handle host.Host) ([]finding.Finding, error) {
+	found, err := check.OnNodes(ctx, in, func(h inventory.Host, handle host.Host) ([]finding.Finding, error) {
 		if len(pending[h.Name]) == 0 && !proxies[h.Name] {
 			return nil, nil
 		}
@@ -65,8 +66,8 @@ func noRollback(do remedy.Steps, format string, args ...any) finding.Finding {
 }
 
 // proxyNeeds requires the objects of kubeadm's kube-proxy, and returns its images.
-func proxyNeeds(ctx context.Context, in Input) (images []string, found []finding.Finding) {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+func proxyNeeds(ctx context.Context, in check.Input) (images []string, found []finding.Finding) {
+	ctx, cancel := timescale.WithIdleTimeout(ctx, check.ReadinessTimeout)
 	defer cancel()
 	get := metav1.GetOptions{}
 	d, setErr := in.Kube.AppsV1().DaemonSets(metav1.NamespaceSystem).Get(ctx, spec.KubeProxy, get)
@@ -76,14 +77,14 @@ func proxyNeeds(ctx context.Context, in Input) (images []string, found []finding
 	case apierrors.IsNotFound(err):
 		return nil, []finding.Finding{noRollback(remedy.Do("recreate the object with \"kubeadm init phase addon kube-proxy\" and the cluster's configuration"), "%v", err)}
 	case err != nil:
-		return nil, unchecked("", "kubeadm's kube-proxy", err)
+		return nil, check.Unchecked("", "kubeadm's kube-proxy", err)
 	}
 	return kubeadm.Images(d.Spec.Template.Spec), nil
 }
 
 // returningHost collects the findings about a host that has components to hand back.
 type returningHost struct {
-	in     Input
+	in     check.Input
 	node   inventory.Host
 	handle host.Host
 	files  *fileuse.Files

@@ -1,10 +1,11 @@
-package phases
+package restore
 
 import (
 	"slices"
 
 	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/resource"
+	"clusterctl/phases"
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
@@ -12,11 +13,10 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-// Restore is the runbook that gives etcd the data of a backup, on the hosts that the spec names now. It ends when the
-// control plane serves; up then makes the rest follow.
-func Restore() []engine.Phase {
-	up := Up()
-	at := func(name string) int { return Index(up, name) }
+// Runbook gives the etcd hosts of the spec the data of a backup. It ends when the control plane serves.
+func Runbook() []engine.Phase {
+	up := phases.Up()
+	at := func(name string) int { return phases.Index(up, name) }
 	for i := at("bundle"); i <= at("ready"); i++ {
 		up[i].Waves = withoutWorkers(up[i].Waves)
 	}
@@ -34,19 +34,19 @@ func withoutWorkers(waves func(*cluster.Model) ([]engine.Wave, error)) func(*clu
 	}
 }
 
-// backupWaves: each member's data is made of the backup, which proves it, before anything stops. Nobody writes any more
-// when the members stop, and none of them starts again with the former data. They stop one after the other: a leader offers
-// its place to another one, and waits for 7 seconds where all stop at once.
+// backupWaves unpacks the backup for each member, which also verifies it, before anything stops. It then stops the writers
+// and the members, and exchanges the data. The members stop one at a time, because a leader waits 7 seconds for a successor
+// if all stop together.
 func backupWaves(c *cluster.Model) ([]engine.Wave, error) {
-	var made, writers, members, data []resource.Resource
+	var unpacked, writers, members, data []resource.Resource
 	for _, h := range c.InScope(c.Inventory.Members()) {
 		file, restored, exchange := c.RestoredOn(h)
-		made = append(made, file, restored)
+		unpacked = append(unpacked, file, restored)
 		members = append(members, resource.NoUnit{Host: h.Name, Name: exchange.Unit, Until: exchange.Former})
 		data = append(data, exchange)
 	}
 	for _, h := range c.InScope(c.Inventory.ControlPlanes()) {
-		until := "" // a run that was cut off stops them once more
+		until := "" // An interrupted run stops them again.
 		if c.Inventory.RunsEtcd(h) {
 			_, _, exchange := c.RestoredOn(h)
 			until = exchange.Former
@@ -61,7 +61,7 @@ func backupWaves(c *cluster.Model) ([]engine.Wave, error) {
 			writers = append(writers, resource.NoUnit{Host: h.Name, Name: "etcd.service"})
 		}
 	}
-	for _, l := range c.Leaving { // what they serve is the former data
+	for _, l := range c.Leaving { // They serve the previous data.
 		if l.Away || l.Host.Role == inventory.Worker {
 			continue
 		}
@@ -69,7 +69,7 @@ func backupWaves(c *cluster.Model) ([]engine.Wave, error) {
 			writers = append(writers, resource.NoUnit{Host: l.Host.Name, Name: unit + ".service"})
 		}
 	}
-	waves := []engine.Wave{{Resources: made}, {Resources: writers}}
+	waves := []engine.Wave{{Resources: unpacked}, {Resources: writers}}
 	for _, m := range members {
 		waves = append(waves, engine.Wave{Resources: []resource.Resource{m}})
 	}

@@ -1,4 +1,4 @@
-package phases
+package adoption
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/resource"
+	"clusterctl/phases"
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
@@ -14,30 +15,30 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-// Adopt is the runbook that takes a running cluster over from kubeadm. It has the phases of Up in another order.
+// Runbook takes a running cluster over from kubeadm. It has the phases of Up in another order.
 //
 // The host settings follow the binaries, because their health gates need crictl.
 // The kubelets come first, because clusterctl's API servers reject the self-signed certificates of kubeadm's kubelets.
 // etcd comes last, because each of kubeadm's API servers uses only the member on its own host.
-func Adopt() []engine.Phase {
-	up := Up()
+func Runbook() []engine.Phase {
+	up := phases.Up()
 	return []engine.Phase{
-		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: baseWaves},
+		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: phases.BaseWaves},
 		named(up, "bundle"),
 		{Name: "images", Doc: "pin the images that a rollback needs", Waves: pinWaves},
-		{Name: "settings", Doc: "apply the host settings", Waves: func(c *cluster.Model) ([]engine.Wave, error) { return hostSettingWaves(c), nil }},
+		{Name: "settings", Doc: "apply the host settings", Waves: func(c *cluster.Model) ([]engine.Wave, error) { return phases.HostSettingWaves(c), nil }},
 		{Name: "resume", Doc: "start the components whose static pods an interrupted run has stopped", Waves: stoppedWaves, Gates: gate.Serving},
 		named(up, "objects"), named(up, "runtime"),
 		{Name: "nodes", Doc: "replace the kubelets, without restarting pods", Waves: kubeletWaves, Gates: gate.NodesWithoutProxy},
 		{Name: "proxy", Doc: "replace the pods of the kube-proxy DaemonSet with services", Waves: proxyWaves, Gates: gate.Nodes},
 		named(up, "apiserver"), named(up, "controllers"), named(up, "etcd"),
-		{Name: "ready", Doc: "wait for the control plane", Waves: none, Gates: gate.ControlPlaneAfterEtcdRestart},
+		{Name: "ready", Doc: "wait for the control plane", Waves: phases.NoWaves, Gates: gate.ControlPlaneAfterEtcdRestart},
 		named(up, "renewal"), named(up, "addons"), named(up, "verify"),
 	}
 }
 
-// RollBack is the runbook that returns an adopted cluster to kubeadm, in the reverse order of Adopt.
-func RollBack() []engine.Phase {
+// RollBackRunbook returns an adopted cluster to kubeadm, in the reverse order of Runbook.
+func RollBackRunbook() []engine.Phase {
 	return []engine.Phase{
 		{Name: "resume", Doc: "start the components that an interrupted run has left stopped", Waves: stoppedHandbacks},
 		{Name: "etcd", Doc: "return the etcd members to static pods, with their current data", Waves: etcdHandbacks, Gates: gate.Quorum},
@@ -47,24 +48,26 @@ func RollBack() []engine.Phase {
 			Waves: handback(engine.Wave{Gates: gate.ControllersInEitherForm}, "kube-controller-manager", "kube-scheduler"), Replan: true},
 		{Name: "nodes", Doc: "restore kubeadm's kubelets and kube-proxy pods", Waves: kubeadmNodeWaves},
 		{Name: "uninstall", Doc: "remove clusterctl's files and services", Waves: uninstallWaves},
-		{Name: "verify", Doc: "run all health checks", Waves: none, Gates: gate.Kubeadm},
+		{Name: "verify", Doc: "run all health checks", Waves: phases.NoWaves, Gates: gate.Kubeadm},
 	}
 }
 
-// Finalize is the runbook that ends an adoption. It is Up, which now also replaces containerd.
+// FinalizeRunbook ends an adoption. It is Up, which now also replaces containerd.
 // kubeadm's files are hidden while its phases restart each component, and deleted only when the cluster is healthy without them.
-func Finalize() []engine.Phase {
-	up := Up()
-	up = slices.Insert(up, Index(up, "nodes"), engine.Phase{Name: "kubeadm-objects", Doc: "delete the API objects that only kubeadm uses", Waves: leftoverObjects})
-	up = slices.Insert(up, Index(up, "etcd"), engine.Phase{Name: "hide", Doc: "hide kubeadm's files, so that the components restart without them", Waves: hideWaves})
-	for i := Index(up, "hide"); i < Index(up, "verify"); i++ {
+func FinalizeRunbook() []engine.Phase {
+	up := phases.Up()
+	up = slices.Insert(up, phases.Index(up, "nodes"), engine.Phase{Name: "kubeadm-objects", Doc: "delete the API objects that only kubeadm uses", Waves: leftoverObjects})
+	up = slices.Insert(up, phases.Index(up, "etcd"), engine.Phase{Name: "hide", Doc: "hide kubeadm's files, so that the components restart without them", Waves: hideWaves})
+	for i := phases.Index(up, "hide"); i < phases.Index(up, "verify"); i++ {
 		up[i] = unhiding(up[i])
 	}
 	up = slices.Insert(up, 0, engine.Phase{Name: "resume", Doc: "restore the files that an interrupted run has hidden", Waves: unhideWaves})
-	return slices.Insert(up, Index(up, "verify"), engine.Phase{Name: "kubeadm-files", Doc: "delete kubeadm's files and the copies for a rollback", Waves: leftoverFiles})
+	return slices.Insert(up, phases.Index(up, "verify"), engine.Phase{Name: "kubeadm-files", Doc: "delete kubeadm's files and the copies for a rollback", Waves: leftoverFiles})
 }
 
-func named(runbook []engine.Phase, name string) engine.Phase { return runbook[Index(runbook, name)] }
+func named(runbook []engine.Phase, name string) engine.Phase {
+	return runbook[phases.Index(runbook, name)]
+}
 
 // stoppedWaves starts the units that have no static pod and do not run. The later phases need etcd and the API.
 func stoppedWaves(c *cluster.Model) ([]engine.Wave, error) {
@@ -79,9 +82,9 @@ func stoppedWaves(c *cluster.Model) ([]engine.Wave, error) {
 	return waves, nil
 }
 
-// kubeletWaves is nodeWaves without kube-proxy, whose pod only a working kubelet can stop.
+// kubeletWaves is phases.NodeWaves without kube-proxy, whose pod only a working kubelet can stop.
 func kubeletWaves(c *cluster.Model) ([]engine.Wave, error) {
-	waves, err := nodeWaves(c)
+	waves, err := phases.NodeWaves(c)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +100,7 @@ func kubeletWaves(c *cluster.Model) ([]engine.Wave, error) {
 }
 
 func proxyResources(c *cluster.Model) ([]resource.Resource, error) {
-	return c.Resources([]string{"kube-proxy"}, func(r resource.Resource) bool { return !artifacts(r) })
+	return c.Resources([]string{"kube-proxy"}, func(r resource.Resource) bool { return !phases.IsArtifact(r) })
 }
 
 // proxyWaves replaces kube-proxy node by node. If that fails, the nodes that had a pod before the run get it back.

@@ -1,9 +1,10 @@
-package phases
+package replace
 
 import (
 	"cmp"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases"
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
@@ -11,8 +12,8 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-// Retire is the runbook that takes a host out of service before an ordinary Up installs it again.
-func Retire() []engine.Phase {
+// RetireRunbook takes a host out of service before an ordinary Up installs it again.
+func RetireRunbook() []engine.Phase {
 	return []engine.Phase{{Name: "retire", Doc: "drain the host that is replaced, and remove its components and any etcd member", Waves: retireWaves,
 		Gates: func(e *engine.Env) []health.Condition { return canRetire(e, e.Cluster.MachineToDelete()) }}}
 }
@@ -29,10 +30,10 @@ func retireWaves(c *cluster.Model) (waves []engine.Wave, _ error) {
 	}
 	_, member := c.Etcd.Members.Find(h.Name, cluster.PeerURL(h))
 	if c.Etcd.Replacing == h.Name {
-		waves, member = append(waves, withoutMember(h)), false
+		waves, member = append(waves, phases.WithoutMember(h)), false
 	}
 	for _, other := range c.Inventory.Members() {
-		if w := withoutMember(other); other.Name != h.Name && c.Hosts[h.Name].OtherEtcd && c.Hosts[other.Name].OtherEtcd {
+		if w := phases.WithoutMember(other); other.Name != h.Name && c.Hosts[h.Name].OtherEtcd && c.Hosts[other.Name].OtherEtcd {
 			w.Why = "it has the data of another etcd cluster"
 			server := resource.NoUnit{Host: other.Name, Name: "kube-apiserver.service"} // Its keys may be outdated too.
 			waves = append(waves, w, engine.Wave{Why: w.Why, Resources: []resource.Resource{server, resource.Aside{Host: other.Name}}})

@@ -1,4 +1,4 @@
-package phases
+package rotate
 
 import (
 	"iter"
@@ -16,8 +16,8 @@ import (
 	"clusterctl/pki"
 )
 
-// Certificates is the runbook that replaces the certificates on the hosts and nothing else. The components reload them.
-func Certificates() []engine.Phase {
+// reissueRunbook replaces the certificates on the hosts and nothing else. The components reload them.
+func reissueRunbook() []engine.Phase {
 	return []engine.Phase{{Name: "certificates", Doc: "replace the certificates and their renewal schedule", Waves: certificateWaves}}
 }
 

@@ -1,17 +1,27 @@
-package check
+package reboot
 
 import (
 	"cmp"
 	"context"
 	"fmt"
 
+	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
 )
 
+// Checks returns the checks that only a rolling reboot runs.
+func Checks() []check.Check {
+	return []check.Check{
+		{Code: "reboot-identity", Blocks: check.Reboot,
+			Doc: "Each machine that is to be rebooted identifies itself as that host of this cluster.",
+			Run: rebootIdentities},
+	}
+}
+
 // rebootIdentities checks that the hosts of a rolling reboot belong to the cluster.
-func rebootIdentities(_ context.Context, in Input) []finding.Finding {
+func rebootIdentities(_ context.Context, in check.Input) ([]finding.Finding, error) {
 	var out []finding.Finding
 	for _, name := range in.Rebooted {
 		h, _ := in.Cluster.Inventory.Get(name)
@@ -20,7 +30,7 @@ func rebootIdentities(_ context.Context, in Input) []finding.Finding {
 			out = append(out, wrongMachine(name, cmp.Or(h.SSH.Address, h.Address.String()), report.Owner(claim), report.Successor(claim.UID, name)))
 		}
 	}
-	return out
+	return out, nil
 }
 
 // wrongMachine refuses to reboot a machine that does not identify itself as the named host.

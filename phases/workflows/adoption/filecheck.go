@@ -1,4 +1,4 @@
-package check
+package adoption
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/resource"
+	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/fileuse"
@@ -22,12 +23,12 @@ import (
 	"clusterctl/provision/timescale"
 )
 
-// KubeadmFiles is the check that finds the users of the files that an adoption changes.
-const KubeadmFiles = "kubeadm-files"
+// kubeadmFiles is the check that finds the users of the files that an adoption changes.
+const kubeadmFiles = "kubeadm-files"
 
-func rollsBack(in Input) bool { return in.Cluster.AdoptionStep == cluster.RollBack }
+func rollsBack(in check.Input) bool { return in.Cluster.AdoptionStep == cluster.RollBack }
 
-func changesKubeadmFiles(in Input) bool {
+func changesKubeadmFiles(in check.Input) bool {
 	return in.Cluster.StartsAdoption() || in.Cluster.AdoptionStep == cluster.Finalize || rollsBack(in)
 }
 
@@ -42,23 +43,23 @@ type fileChange struct {
 	namedOnly bool
 }
 
-func fileUsers(ctx context.Context, in Input) (out []finding.Finding, err error) {
+func fileUsers(ctx context.Context, in check.Input) (out []finding.Finding, err error) {
 	var workloads []fileuse.User
-	if apiResponds(in) {
-		brief, cancel := timescale.WithIdleTimeout(ctx, readinessTimeout)
+	if in.Observed.APIError == nil {
+		brief, cancel := timescale.WithIdleTimeout(ctx, check.ReadinessTimeout)
 		defer cancel()
 		if workloads, err = fileuse.Workloads(brief, in.Kube); err != nil {
-			out = unchecked("", "the volumes of workloads", err)
+			out = check.Unchecked("", "the volumes of workloads", err)
 		}
 	}
-	found, err := onNodes(ctx, in, func(h inventory.Host, handle host.Host) ([]finding.Finding, error) {
+	found, err := check.OnNodes(ctx, in, func(h inventory.Host, handle host.Host) ([]finding.Finding, error) {
 		here := slices.DeleteFunc(slices.Clone(workloads), func(u fileuse.User) bool { return u.Node != "" && u.Node != h.Name })
 		return fileUsersOn(ctx, in, h, fileuse.On(handle), here)
 	})
 	return append(out, found...), err
 }
 
-func fileUsersOn(ctx context.Context, in Input, h inventory.Host, files *fileuse.Files, workloads []fileuse.User) (out []finding.Finding, err error) {
+func fileUsersOn(ctx context.Context, in check.Input, h inventory.Host, files *fileuse.Files, workloads []fileuse.User) (out []finding.Finding, err error) {
 	scope := forwardChanges
 	if rollsBack(in) {
 		scope = rollbackChanges
@@ -98,7 +99,7 @@ func fileUsersOn(ctx context.Context, in Input, h inventory.Host, files *fileuse
 }
 
 // forwardChanges returns what an adoption and finalizing do to a host's files, and the settings that apply afterwards.
-func forwardChanges(ctx context.Context, in Input, h inventory.Host, files *fileuse.Files) ([]fileChange, []fileuse.User, error) {
+func forwardChanges(ctx context.Context, in check.Input, h inventory.Host, files *fileuse.Files) ([]fileChange, []fileuse.User, error) {
 	n, finalizing := in.Cluster.Node(h), in.Cluster.AdoptionStep == cluster.Finalize
 	var moved, exchanged, overwritten, deleted []string
 	for s := range engine.Each(in.Planned) {
@@ -106,8 +107,8 @@ func forwardChanges(ctx context.Context, in Input, h inventory.Host, files *file
 		case s.Key.Host != h.Name, resource.Own(file), adoption.IsSharedKey(file):
 		case s.Have.Digest == resource.StaticPod:
 			moved = append(moved, adoption.Manifest(strings.TrimSuffix(file, ".service")))
-		case !overwrites(s):
-		case adoption.IsStandard(file), isTool(file): // The new file serves the same purpose.
+		case !check.Overwrites(s):
+		case adoption.IsStandard(file), check.IsTool(file): // The new file serves the same purpose.
 			exchanged = append(exchanged, file)
 		case !slices.Contains(in.Observed.Reports[h.Name].Recorded, file):
 			overwritten = append(overwritten, file)
@@ -132,7 +133,7 @@ func forwardChanges(ctx context.Context, in Input, h inventory.Host, files *file
 }
 
 // rollbackChanges returns the files that a rollback deletes from a host, and the settings that apply afterwards.
-func rollbackChanges(ctx context.Context, in Input, h inventory.Host, files *fileuse.Files) ([]fileChange, []fileuse.User, error) {
+func rollbackChanges(ctx context.Context, in check.Input, h inventory.Host, files *fileuse.Files) ([]fileChange, []fileuse.User, error) {
 	recorded := in.Observed.Reports[h.Name].Recorded
 	var copies []string
 	for _, file := range recorded {

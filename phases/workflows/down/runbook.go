@@ -1,4 +1,4 @@
-package phases
+package down
 
 import (
 	"clusterctl/components/resource"
@@ -6,12 +6,12 @@ import (
 	"clusterctl/phases/model/cluster"
 )
 
-// Down is the runbook that takes the cluster off hosts that stay when it ends.
-func Down() []engine.Phase {
+// Runbook removes the cluster from hosts that outlive it.
+func Runbook() []engine.Phase {
 	return []engine.Phase{{Name: "hosts", Doc: "remove units, files, pods and data", Waves: vacantHosts}}
 }
 
-// vacantHosts is one wave: a host that cannot be reached keeps no other from being emptied.
+// vacantHosts returns one wave, so that an unreachable host does not block the others.
 func vacantHosts(c *cluster.Model) ([]engine.Wave, error) {
 	var out []resource.Resource
 	for _, h := range c.InScope(c.Known().Hosts) {

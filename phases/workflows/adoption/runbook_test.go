@@ -1,4 +1,4 @@
-package phases_test
+package adoption
 
 import (
 	"slices"
@@ -29,7 +29,7 @@ func TestAdoptionReplacesOneControlPlaneComponentAtATime(t *testing.T) {
 	c = phasetest.Resolve(t, c, cluster.Snapshot{Facts: facts})
 
 	var order []string
-	for _, batch := range phasetest.BatchesOf(phasetest.PlanOf(t, c, phases.Adopt(), facts)) {
+	for _, batch := range phasetest.BatchesOf(phasetest.PlanOf(t, c, Runbook(), facts)) {
 		for _, host := range batch.Hosts {
 			for _, s := range batch.Steps[host] {
 				name := strings.TrimSuffix(s.Key.Name, ".service")
@@ -58,7 +58,7 @@ func TestFinalizeRestartsEachComponentBeforeItDeletesFiles(t *testing.T) {
 	}
 	c.Adoption, c.AdoptionStep = &state.Adoption{Stage: state.Converted}, cluster.Finalize
 	restarts, files := 0, map[string]string{}
-	for _, batch := range phasetest.BatchesOf(phasetest.PlanOf(t, c, phases.Finalize(), facts)) {
+	for _, batch := range phasetest.BatchesOf(phasetest.PlanOf(t, c, FinalizeRunbook(), facts)) {
 		for host, steps := range batch.Steps {
 			for _, s := range steps {
 				if s.Key.Kind == resource.KindRetired {

@@ -1,4 +1,4 @@
-package check
+package adoption
 
 import (
 	"slices"
@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/components/adoption"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/storage/state"
@@ -48,7 +49,7 @@ func TestRollbackChecksWhatKubeadmNeeds(t *testing.T) {
 			if !tc.earlierRelease {
 				in.Cluster.Adoption.Hosts = map[string]state.AdoptedHost{"cp-1": {Files: []string{"/etc/audit.yaml"}, Kubelet: "/usr/bin/kubelet"}}
 			}
-			in.Planned = planWithFact(resource.Fact{}, adoption.Handback("cp-1", "etcd", nil))
+			in.Planned = phasetest.PlanWithFact(resource.Fact{}, adoption.Handback("cp-1", "etcd", nil))
 			requireResults(t, rollbackNeeds, in, slices.Collect(strings.Lines(tc.want))...)
 		})
 	}
