@@ -60,6 +60,8 @@ BUILD_BUNDLE = $(CLI) bundle build --parallel $$(($(MEMORY_MIB) < 7000 ? 1 : 2))
 # The tests themselves run with Go's default settings.
 GO_TEST = $(WITH_LARGE_HEAP) go test -vet=off -timeout 20m
 DEFAULT_HEAP := env -u GOGC -u GOMEMLIMIT
+# A simulation allocates a lot but keeps little.
+SIMULATION_HEAP := env GOGC=400
 
 INSTALLED = dpkg-query -W -f='$${Status}' $(1) 2>/dev/null | grep -q 'ok installed'
 # Installs those of the given Debian packages that are missing. Root is needed only then.
@@ -211,7 +213,7 @@ simulations: simulated faults ## Run generated histories and injected faults on 
 
 # Its clock is simulated, so it may run slowly beside other tests.
 simulated: test-deps toolchain
-	@$(WITH_HUGE_PAGES) $(GO_TEST) -timeout 70m -exec 'env GOGC=400' ./cmd/internal/simulation
+	@$(WITH_HUGE_PAGES) $(GO_TEST) -timeout 70m -exec '$(SIMULATION_HEAP)' ./cmd/internal/simulation
 
 faults: test-deps toolchain
 	@$(WITH_HUGE_PAGES) $(GO_TEST) -exec '$(DEFAULT_HEAP)' ./e2e/faults
@@ -223,6 +225,13 @@ host-programs: test-deps toolchain ## Run the unit tests of all programs that ru
 .PHONY: quick
 quick: toolchain ## Test the planner, engine, spec and PKI; needs only Go
 	@$(WITH_HUGE_PAGES) $(GO_TEST) -exec '$(DEFAULT_HEAP)' ./phases ./phases/model/cluster ./phases/engine ./phases/model/plan ./pki ./provision/spec
+
+# Only the packages with a matching test are linked.
+.PHONY: workflow
+workflow: toolchain ## Run the unit tests and simulations whose names match RUN, such as RUN='Restor|Backup'
+	@[ -n '$(value RUN)' ] || { echo "RUN is not set; for example: make workflow RUN=Restor" >&2; exit 1; }
+	@files=$$(git grep --untracked -lE '^func (Test\w*)?($(value RUN))' 'cmd/*_test.go' 'phases/*_test.go') || { echo 'no test name matches $(value RUN)' >&2; exit 1; }; \
+	$(WITH_HUGE_PAGES) $(GO_TEST) -exec '$(SIMULATION_HEAP)' -run '$(value RUN)' $$(dirname $$files | sort -u | sed 's|^|./|')
 
 # The race detector needs cgo and compiles every dependency again, so no package here may import the Pulumi SDKs.
 # TestRaceDetectorOnPackages in soak adds the packages that take a minute or more.
