@@ -13,11 +13,15 @@ func shownImpact(i *workflow.Impact) *view.Impact {
 	if i == nil {
 		return nil
 	}
+	var deleted []string
+	for _, data := range i.DeletedData {
+		deleted = append(deleted, data.What)
+	}
 	return &view.Impact{
 		NewCluster: i.NewCluster, Version: i.Version, PreviousVersions: i.PreviousVersions,
 		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
 		Drains: i.Drains, Evictions: i.Evictions, Restarts: i.Restarts, Stops: i.Stops, Outages: i.Outages, Budgets: i.Budgets,
-		APIDowntime: i.APIDowntime, Grants: i.Grants, DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
+		APIDowntime: i.APIDowntime, Grants: i.Grants, DeletedData: deleted, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
 		Withdrawals: slices.Clone(i.Withdrawals), OtherEffects: otherEffects(i.OfContent), Kinds: i.Kinds(),
 		AddedRecipients: i.Recipients.Added, RemovedRecipients: i.Recipients.Removed, DecryptsState: i.Recipients.Decrypts,
 	}

@@ -20,7 +20,7 @@ func (o Output) SavedPlans(plans []run.SavedPlan) error {
 			fmt.Fprintf(&b, "%s plan %s, %s\n", palette(o.Color).bold("Cluster "+oneLine(p.Cluster)+":"), p.ID(), plural(len(p.Changes), "step"))
 			var effects, safeguards, steps [][]string
 			for _, e := range p.Impact {
-				effects = append(effects, []string{string(e.Kind), dash(e.Host), e.What})
+				effects = append(effects, []string{string(e.Kind), dash(e.Host), e.What, dash(e.Code)})
 			}
 			for _, field := range slices.Sorted(maps.Keys(p.Safeguards)) {
 				safeguards = append(safeguards, []string{field, p.Safeguards[field]})
@@ -36,7 +36,7 @@ func (o Output) SavedPlans(plans []run.SavedPlan) error {
 					b.WriteString("\n" + o.table(header, rows))
 				}
 			}
-			section(effects, "IMPACT", "HOST", "EFFECT")
+			section(effects, "IMPACT", "HOST", "EFFECT", "CODE")
 			section(safeguards, "SAFEGUARD", "VALUE")
 			section(steps, "HOST", "VERB", "KIND", "NAME")
 			b.WriteString("\n")

@@ -32,7 +32,7 @@ func rejectedBuiltIns(in Input) (out []finding.Finding) {
 		case m.Key().Name == "Service/kube-system/kube-dns" && s.Have.Cause != resource.Denied && s.Have.Cause != resource.Dependent && restartsKubelet(in):
 			f.Remedy = remedy.Do("set spec.addons.dns.address to the cluster IP of the Service").
 				Then("to move cluster DNS to a free address, delete the Service, and recreate all pods after the run")
-		case startsAdoptionStep(in):
+		case in.Cluster.StartsAdoption() || in.Cluster.FinalizesAdoption():
 			f.Remedy = remedy.Do("exempt the object from the rule that rejects it, or remove the object that conflicts with it")
 		default:
 			continue

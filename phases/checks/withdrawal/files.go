@@ -35,10 +35,10 @@ func (f *finder) fromFiles() (out []Withdrawal) {
 		if live, read := f.Contents[sum]; isFile && read && fileReaders[file.Path] != nil {
 			found = fileReaders[file.Path](live, file.Content)
 		} else if s.Verb == plan.Stop && s.Key.Name == vip.Name+".service" && !f.Spec.VirtualIP().IsValid() {
-			found = []Withdrawal{{What: "the virtual IP of the API", Unseen: apiClients, APIName: "the virtual IP"}}
+			found = []Withdrawal{{Code: "virtual-ip", What: "the virtual IP of the API", Unseen: apiClients, APIName: "the virtual IP"}}
 		}
 		for _, w := range found { // The control planes have the same change.
-			if !slices.ContainsFunc(out, func(known Withdrawal) bool { return known.What == w.What }) {
+			if !slices.ContainsFunc(out, func(known Withdrawal) bool { return known.Code == w.Code }) {
 				out = append(out, w)
 			}
 		}
@@ -50,7 +50,7 @@ const apiClients = "kubeconfigs, pipelines and other clients that connect to it"
 
 func apiNames(live, want []byte) (out []Withdrawal) {
 	for _, name := range without(certificateNames(live), certificateNames(want)) {
-		out = append(out, Withdrawal{What: name + " in the API's certificate", Unseen: apiClients, APIName: name,
+		out = append(out, Withdrawal{Code: "api-name " + name, What: name + " in the API's certificate", Unseen: apiClients, APIName: name,
 			Remedy: remedy.Do("to keep it valid, add it to spec.controlPlane.certSANs")})
 	}
 	return out
@@ -74,27 +74,28 @@ func logins(live, want []byte) (out []Withdrawal) {
 		return nil
 	}
 	for _, was := range from.JWT {
-		issuer := "OIDC issuer " + was.Issuer.URL
-		i := slices.IndexFunc(to.JWT, func(j apiserverv1.JWTAuthenticator) bool { return j.Issuer.URL == was.Issuer.URL })
+		url := was.Issuer.URL
+		issuer := "OIDC issuer " + url
+		i := slices.IndexFunc(to.JWT, func(j apiserverv1.JWTAuthenticator) bool { return j.Issuer.URL == url })
 		if i < 0 {
-			out = append(out, Withdrawal{What: issuer, Unseen: "people and pipelines that log in with its tokens"})
+			out = append(out, Withdrawal{Code: "issuer " + url, What: issuer, Unseen: "people and pipelines that log in with its tokens"})
 			continue
 		}
 		is := to.JWT[i]
 		for _, audience := range without(was.Issuer.Audiences, is.Issuer.Audiences) {
-			out = append(out, Withdrawal{What: "audience " + audience + " of " + issuer, Unseen: "clients whose tokens have only that audience"})
+			out = append(out, Withdrawal{Code: "audience " + url + " " + audience, What: "audience " + audience + " of " + issuer, Unseen: "clients whose tokens have only that audience"})
 		}
 		if mapped := was.ClaimMappings; !equality.Semantic.DeepEqual(mapped.Username, is.ClaimMappings.Username) ||
 			mapped.Groups != (apiserverv1.PrefixedClaimOrExpression{}) && !equality.Semantic.DeepEqual(mapped.Groups, is.ClaimMappings.Groups) {
-			out = append(out, Withdrawal{What: "the current user and group names of " + issuer, Unseen: "people whose role bindings have those names"})
+			out = append(out, Withdrawal{Code: "claim-mappings " + url, What: "the current user and group names of " + issuer, Unseen: "people whose role bindings have those names"})
 		}
 		if slices.ContainsFunc(is.ClaimValidationRules, func(r apiserverv1.ClaimValidationRule) bool { return !slices.Contains(was.ClaimValidationRules, r) }) ||
 			slices.ContainsFunc(is.UserValidationRules, func(r apiserverv1.UserValidationRule) bool { return !slices.Contains(was.UserValidationRules, r) }) {
-			out = append(out, Withdrawal{What: "logins at " + issuer + " that fail its new rules", Unseen: "people and pipelines that log in with such tokens"})
+			out = append(out, Withdrawal{Code: "claim-rules " + url, What: "logins at " + issuer + " that fail its new rules", Unseen: "people and pipelines that log in with such tokens"})
 		}
 	}
 	if from.Anonymous != nil && to.Anonymous != nil && len(from.Anonymous.Conditions) == 0 && len(to.Anonymous.Conditions) > 0 {
-		out = append(out, Withdrawal{What: "anonymous requests, except for the health checks", Unseen: "clients without credentials, such as readers of the OIDC discovery document"})
+		out = append(out, Withdrawal{Code: "anonymous", What: "anonymous requests, except for the health checks", Unseen: "clients without credentials, such as readers of the OIDC discovery document"})
 	}
 	return out
 }
@@ -110,10 +111,10 @@ func flagValues(unit []byte, name string) (out []string) {
 // tokens omits a service account issuer and its audience, because a plan that drops one is refused.
 func tokens(live, want []byte) (out []Withdrawal) {
 	if flag := "authentication-token-webhook-config-file"; len(flagValues(live, flag)) > len(flagValues(want, flag)) {
-		out = append(out, Withdrawal{What: "the authentication webhook", Unseen: "people and pipelines whose tokens it validates"})
+		out = append(out, Withdrawal{Code: "authentication-webhook", What: "the authentication webhook", Unseen: "people and pipelines whose tokens it validates"})
 	}
 	if flag := "authorization-config"; len(flagValues(live, flag)) > len(flagValues(want, flag)) {
-		out = append(out, Withdrawal{What: "the authorization webhooks", Unseen: "clients whose requests only they allow"})
+		out = append(out, Withdrawal{Code: "authorization-webhooks", What: "the authorization webhooks", Unseen: "clients whose requests only they allow"})
 	}
 	return out
 }

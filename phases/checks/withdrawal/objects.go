@@ -35,7 +35,7 @@ func (f *finder) fromObjects(ctx context.Context) (out []Withdrawal) {
 // deleted returns a withdrawal without users for a kind that nothing refers to.
 func (f *finder) deleted(ctx context.Context, o resource.NoObject) Withdrawal {
 	kind, namespace, name := o.Object()
-	w := Withdrawal{What: o.Title()}
+	w := Withdrawal{Code: "object " + o.Key().Name, What: o.Title()}
 	var users []string
 	var err error
 	switch kind.Kind {
@@ -85,7 +85,7 @@ func (f *finder) updated(ctx context.Context, m resource.Manifest, have resource
 		}
 		if live, err := f.Get(ctx, m.Object); err == nil {
 			for _, zone := range without(zones(live), zones(m.Object)) {
-				out = append(out, Withdrawal{What: "the name servers of DNS zone " + zone, Unseen: "pods that resolve names in it"})
+				out = append(out, Withdrawal{Code: "dns-zone " + zone, What: "the name servers of DNS zone " + zone, Unseen: "pods that resolve names in it"})
 			}
 		}
 		return out
@@ -113,9 +113,9 @@ func (f *finder) revoked(was, is *resource.Grant) Withdrawal {
 		return strings.HasPrefix(s, "ServiceAccount ") || strings.Contains(s, " clusterctl:") || strings.HasPrefix(s, "User system:")
 	})
 	if was.Namespace == "" {
-		return Withdrawal{What: was.Role + " in the whole cluster", Users: subjects}
+		return Withdrawal{Code: "role /" + was.Role, What: was.Role + " in the whole cluster", Users: subjects}
 	}
-	return Withdrawal{What: was.Role + " in namespace " + was.Namespace, Users: subjects}
+	return Withdrawal{Code: "role " + was.Namespace + "/" + was.Role, What: was.Role + " in namespace " + was.Namespace, Users: subjects}
 }
 
 func (f *finder) claims(ctx context.Context, class string) (users []string, err error) {
@@ -179,7 +179,7 @@ func (f *finder) autoscalers(ctx context.Context) (users []string, err error) {
 
 // addresses finds the Services that have an address of a MetalLB pool which the spec no longer contains.
 func (f *finder) addresses(ctx context.Context, pool string) Withdrawal {
-	w := Withdrawal{What: "load balancer addresses"}
+	w := Withdrawal{Code: "load-balancer-addresses", What: "load balancer addresses"}
 	if f.API == nil {
 		return withUsers(w, nil, errNoAPI)
 	}

@@ -3,6 +3,7 @@ package withdrawal
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ import (
 
 // Withdrawal is a name, label, class, audience, range or permission that will no longer work.
 type Withdrawal struct {
+	Code   string       `json:"-"` // see session.Effect
 	What   string       `json:"what"`
 	Users  []string     `json:"users"`                 // that the API shows
 	Unseen string       `json:"unseenUsers,omitempty"` // the kind of users that it cannot show
@@ -87,7 +89,7 @@ func (f *finder) fromProvider() (out []Withdrawal) {
 			if c.Verb != provision.Delete {
 				what = "the previous settings of " + what
 			}
-			out = append(out, Withdrawal{What: what, Unseen: users})
+			out = append(out, Withdrawal{Code: fmt.Sprintf("cloud %s %s %s", c.Verb, c.Kind, c.Name), What: what, Unseen: users})
 		}
 	}
 	return out

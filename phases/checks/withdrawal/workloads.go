@@ -143,7 +143,7 @@ func (f *finder) fromNodes(ctx context.Context) []Withdrawal {
 	if most := 3; len(names) > most {
 		names = append(names[:most], "others")
 	}
-	return []Withdrawal{withUsers(Withdrawal{What: strings.Join(names, ", "),
+	return []Withdrawal{withUsers(Withdrawal{Code: "scheduling " + strings.Join(names, ", "), What: strings.Join(names, ", "),
 		Remedy: remedy.Do("new pods of these workloads will match no node, so change their node selectors and tolerations first")}, users, errors.Join(err, unread))}
 }
 
@@ -159,7 +159,7 @@ func (f *finder) fromPlacement() (out []Withdrawal) {
 			return kube.Accepts(schedulable(n), &corev1.Pod{Spec: d.Spec.Template.Spec})
 		}
 		if s.Verb == plan.Update && !slices.ContainsFunc(f.NodesAfter, accepts) {
-			out = append(out, Withdrawal{What: "all nodes", Users: []string{m.Title()},
+			out = append(out, Withdrawal{Code: "all-nodes", What: "all nodes", Users: []string{m.Title()},
 				Remedy: remedy.Do("its new pods will match no node, so correct the nodeSelector or the tolerations in %s", m.PodSettings)})
 		}
 	}
@@ -202,7 +202,7 @@ func (f *finder) fromRegistries(ctx context.Context) (out []Withdrawal) {
 				return c.ImagePullPolicy != corev1.PullNever && containerd.Configures(f.Spec, registry, c.Image)
 			})
 		})
-		out = append(out, withUsers(Withdrawal{What: "the mirrors, CA and credentials of registry " + registry}, users, err))
+		out = append(out, withUsers(Withdrawal{Code: "registry " + registry, What: "the mirrors, CA and credentials of registry " + registry}, users, err))
 	}
 	return out
 }

@@ -53,6 +53,11 @@ func (c *Model) StartsAdoption() bool {
 	})
 }
 
+// FinalizesAdoption reports whether the run is the first one that finalizes an adoption.
+func (c *Model) FinalizesAdoption() bool {
+	return c.AdoptionStep == Finalize && c.Adoption != nil && c.Adoption.Stage != state.Finalizing
+}
+
 // NextAdoption returns the record that a run stores before it changes a host.
 func (c *Model) NextAdoption() *state.Adoption {
 	switch {

@@ -46,7 +46,7 @@ func (r *Run) contentEffects(impact *session.Impact) (out []session.Effect) {
 	for s := range engine.Each(r.Planned) {
 		host := HostOf(s)
 		if kind := k.kindOf(s); kind != harmless && !whole[host] && (host == "" || host != r.Intent.Target) {
-			out = append(out, session.Effect{Kind: kind, Host: s.Key.Host, What: "change " + s.Want.Title()})
+			out = append(out, session.Effect{Kind: kind, Host: s.Key.Host, Code: "change " + string(s.Key.Kind) + " " + s.Key.Name, What: "change " + s.Want.Title()})
 		}
 	}
 	return out

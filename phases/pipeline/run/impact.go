@@ -55,7 +55,7 @@ func (r *Run) impact() *session.Impact {
 		}
 	}
 	for _, a := range r.detached {
-		out.OfSteps = append(out.OfSteps, session.Effect{Kind: session.Drains, What: "remove " + a.Title + " or its replacement"})
+		out.OfSteps = append(out.OfSteps, session.Effect{Kind: session.Drains, Code: "remove-detached " + a.Title, What: "remove " + a.Title + " or its replacement"})
 	}
 	purges := false
 	for s := range engine.Each(r.Planned) {
@@ -63,7 +63,7 @@ func (r *Run) impact() *session.Impact {
 			AddInterruption(out, s)
 		}
 		out.OfSteps = append(out.OfSteps, objectEffects(s)...)
-		if data := deletedData(c, s); data != "" {
+		if data := deletedData(c, s); data.Code != "" {
 			out.DeletedData, purges = append(out.DeletedData, data), c.Purge
 		}
 	}
@@ -88,16 +88,19 @@ func (r *Run) impact() *session.Impact {
 }
 
 // MachineData describes the data that is deleted with a machine.
-func MachineData(name string) string { return "machine " + name + " and its local disks" }
+func MachineData(name string) session.Data {
+	return session.Data{Code: "machine " + name, What: "machine " + name + " and its local disks"}
+}
 
 // MachineEffect returns the effect of a provider's change. An address or a disk counts for that of the hosts which owns it.
 func MachineEffect(c provision.Change, hosts []string) session.Effect {
-	out := session.Effect{Kind: session.Machines, What: fmt.Sprintf("%s %s %s", c.Verb, c.Kind, c.Name)}
+	change := fmt.Sprintf("%s %s %s", c.Verb, c.Kind, c.Name)
+	out := session.Effect{Kind: session.Machines, Code: change, What: change}
 	if c.Verb == provision.Delete {
 		out.Kind = session.Deletions
 	}
 	if c.Kind == "host" || c.Kind == AutoscaledKind {
-		out.Host, out.What = c.Name, string(c.Verb)+" the machine"
+		out.Host, out.Code, out.What = c.Name, string(c.Verb)+"-machine", string(c.Verb)+" the machine"
 	} else if i := slices.IndexFunc(hosts, c.BelongsTo); i >= 0 {
 		out.Host = hosts[i]
 	}
@@ -108,10 +111,10 @@ func MachineEffect(c provision.Change, hosts []string) session.Effect {
 func objectEffects(s plan.Step) []session.Effect {
 	switch want := s.Want.(type) {
 	case resource.NoObject:
-		return []session.Effect{{Kind: session.Deletions, What: "delete " + want.Title()}}
+		return []session.Effect{{Kind: session.Deletions, Code: "delete " + s.Key.Name, What: "delete " + want.Title()}}
 	case resource.Manifest:
 		if s.Verb == plan.Update && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet"}, want.Object.GetKind()) {
-			return []session.Effect{{Kind: session.Restarts, What: "update " + want.Title()}}
+			return []session.Effect{{Kind: session.Restarts, Code: "update " + s.Key.Name, What: "update " + want.Title()}}
 		}
 	}
 	return nil
@@ -228,21 +231,22 @@ func AddInterruption(i *session.Impact, s plan.Step) {
 	}
 }
 
-// deletedData describes the data that a step destroys, or returns "".
-func deletedData(c *cluster.Model, s plan.Step) string {
+// deletedData describes the data that a step destroys, or returns the zero value.
+func deletedData(c *cluster.Model, s plan.Step) session.Data {
 	switch want := s.Want.(type) {
 	case resource.NoObject:
 		if want.Data != "" {
-			return fmt.Sprintf("%s (%s)", want.Title(), strings.TrimPrefix(want.Data, resource.HoldsData))
+			content := strings.TrimPrefix(want.Data, resource.HoldsData)
+			return session.Data{Code: fmt.Sprintf("object %s %.12s", s.Key.Name, resource.SumStrings(content)), What: fmt.Sprintf("%s (%s)", want.Title(), content)}
 		}
 	case resource.Vacant:
 		h, _ := c.Known().Get(want.Host)
 		if want.Reinstall && h.Role != inventory.Etcd {
-			return "the containers, images, pod logs and emptyDir volumes on " + want.Host
+			return session.Data{Code: "node " + want.Host, What: "the containers, images, pod logs and emptyDir volumes on " + want.Host}
 		}
 		if want.Purge && h.Role != inventory.Worker && !c.Inventory.ExternalEtcd {
-			return "the etcd data on " + want.Host
+			return session.Data{Code: "etcd " + want.Host, What: "the etcd data on " + want.Host}
 		}
 	}
-	return ""
+	return session.Data{}
 }

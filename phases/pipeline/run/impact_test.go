@@ -110,7 +110,8 @@ func TestImpactNamesDeletedDataAndRequiredFlags(t *testing.T) {
 	}
 	v := Run{Prepared: inputs.Prepared{Cluster: c}, Planned: inBatches(steps), Machines: []provision.Change{{Verb: provision.Delete, Kind: "host", Name: "w-1"}}}
 	got := v.impact()
-	if want := []string{"Namespace shop (2 PVCs)", "the etcd data on cp-9", "machine w-1 and its local disks"}; !slices.Equal(got.DeletedData, want) {
+	if want := []string{"Namespace shop (2 PVCs)", "the etcd data on cp-9", "machine w-1 and its local disks"}; !slices.EqualFunc(got.DeletedData, want,
+		func(d session.Data, what string) bool { return d.What == what }) {
 		t.Errorf("deleted data: %q", got.DeletedData)
 	}
 	if want := []string{"--allow-remove cp-9", "--allow-remove-all-workers", "--purge"}; !slices.Equal(got.RequiredFlags, want) || len(got.Removed) != 2 || !slices.Equal(got.Drains, []string{"w-1"}) {

@@ -12,7 +12,7 @@ import (
 // withinReview extends a limit on outages to those that the saved plan does not name.
 func (r *Run) withinReview(limit func(types.NamespacedName) error) func(types.NamespacedName) error {
 	reviewed := r.Intent.Reviewed
-	if reviewed == nil || reviewed.Safeguards == nil { // Older plans have no impact.
+	if reviewed == nil {
 		return limit
 	}
 	return func(deployment types.NamespacedName) error {

@@ -36,13 +36,13 @@ func (p *SavedPlan) checkCommands(s session.Session) error {
 	return p.checkSpec(s.Spec, keys)
 }
 
-// checkSpec refuses another cluster, and a command that was added, changed or removed. keys is nil for a new cluster.
+// checkSpec refuses another version, another cluster, and a command that was added, changed or removed. keys is nil for a new cluster.
 func (p *SavedPlan) checkSpec(s *spec.Cluster, keys *pki.Secrets) error {
 	switch {
+	case p.Version != savedPlanVersion:
+		return p.refuse(s, "it was made by another release of clusterctl")
 	case p.UID != "" && (keys == nil || p.UID != keys.ClusterUID()):
 		return p.refuse(s, "it was made for another cluster with the same name")
-	case p.Commands == nil:
-		return nil
 	case p.UID == "": // The plan had no key, so the spec stands for its commands.
 		if len(s.Commands())+len(p.Commands) > 0 && !p.sameSpec(s) {
 			return p.refuse(s, "it creates the cluster, and the spec has changed since")

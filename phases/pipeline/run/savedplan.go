@@ -28,8 +28,13 @@ import (
 	"clusterctl/provision/spec"
 )
 
+// savedPlanVersion increases when a plan must record more, or in another form, to limit a run.
+const savedPlanVersion = 2
+
 // SavedPlan is a reviewed plan of one cluster. It limits what a later run may do, and contains no secret.
 type SavedPlan struct {
+	// Version is absent from the plans of earlier releases. A plan of another version can be shown, but not applied.
+	Version int    `json:"version,omitempty"`
 	Cluster string `json:"cluster"`
 	UID     string `json:"uid,omitempty"` // empty if the plan creates the cluster
 	// Follows is the ID of the plan that was last used up. It gives a new plan of the same changes another ID.
@@ -41,9 +46,8 @@ type SavedPlan struct {
 	SettingsSHA256 string `json:"settingsSHA256,omitempty"`
 	// InlineSecrets is an HMAC of what SpecSHA256 leaves out.
 	InlineSecrets string `json:"inlineSecrets,omitempty"`
-	// Commands has an HMAC for each field of the spec with a command. It is nil in the plans of earlier releases.
-	Commands map[string]string `json:"commands,omitzero"`
-	// Safeguards and Impact are absent from the plans of earlier releases.
+	// Commands has an HMAC for each field of the spec with a command.
+	Commands   map[string]string `json:"commands,omitzero"`
 	Safeguards map[string]string `json:"safeguards,omitempty"`
 	Impact     []session.Effect  `json:"impact,omitempty"`
 	NewHosts   []string          `json:"newHosts,omitempty"`
@@ -68,7 +72,7 @@ type SavedChange struct {
 // Saved returns the plan in the form that a later run is compared with.
 func (r *Run) Saved() SavedPlan {
 	c := r.Model()
-	out := SavedPlan{Cluster: c.Spec.Metadata.Name}
+	out := SavedPlan{Version: savedPlanVersion, Cluster: c.Spec.Metadata.Name}
 	if !r.Prepared.Fresh {
 		out.UID = c.Secrets.ClusterUID()
 	}
@@ -107,13 +111,10 @@ func (r *Run) savedChanges(provisional bool) []SavedChange {
 		add("", plan.Delete, "recipient", name)
 	}
 	if r.Recipients.Decrypts {
-		add("", plan.Delete, "encryption of", "the state")
+		add("", plan.Delete, "encryption", "state")
 	}
 	if r.replacesLoginKey {
-		add("", plan.Update, "SSH key", "id_ed25519")
-	}
-	for _, data := range r.impact().DeletedData {
-		add("", plan.Delete, "data:", data)
+		add("", plan.Update, "ssh-key", "id_ed25519")
 	}
 	for _, issued := range r.Prepared.Issued {
 		if len(issued.Detail) > 0 {
@@ -162,7 +163,7 @@ func (r *Run) overwritten(s plan.Step, provisional bool) []string {
 // filtered returns effects without secrets, as a plan shows them.
 func (r *Run) filtered(effects []session.Effect) []session.Effect {
 	for i, e := range effects {
-		effects[i].What = r.Filter.Message(e.What)
+		effects[i].Code, effects[i].What = r.Filter.Message(e.Code), r.Filter.Message(e.What)
 	}
 	return effects
 }
@@ -179,22 +180,6 @@ func (p *SavedPlan) ID() string {
 // RenewsCertificate reports whether a step is of those that a routine renewal of certificates takes.
 func RenewsCertificate(s plan.Step) bool {
 	return strings.HasPrefix(s.Key.Name, components.PKIDir) || strings.HasSuffix(s.Key.Name, renewal.Component{}.Name()+".timer") || s.Key.Name == components.IdentityPath
-}
-
-// savedCommands lists the checks and hooks as the plans without Commands have them.
-func (r *Run) savedCommands() (out []SavedChange) {
-	add := func(kind, name string, command []string) {
-		if len(command) > 0 {
-			out = append(out, SavedChange{Verb: "run", Kind: kind, Name: name, Digest: r.keyedDigest(command), title: "run the " + kind + " " + name})
-		}
-	}
-	policy := r.Model().Spec.Spec.UpgradePolicy
-	for _, c := range policy.Checks {
-		add("check", c.Name, c.Command)
-	}
-	add("hook", "beforeDrain", cmp.Or(policy.Hooks.BeforeDrain, new(spec.Hook)).Command)
-	add("hook", "afterUncordon", cmp.Or(policy.Hooks.AfterUncordon, new(spec.Hook)).Command)
-	return out
 }
 
 // reviewedContent returns what must stay the same in a resource between the review and the run.
@@ -283,10 +268,7 @@ func (p *SavedPlan) check(r *Run) error {
 	if len(changes) > 0 && slices.Contains(r.Prepared.UsedPlans(), p.ID()) {
 		return p.refuse(c.Spec, "it was already applied, and the cluster or the spec has changed since")
 	}
-	if p.Commands == nil && len(changes) > 0 {
-		changes = append(changes, r.savedCommands()...)
-	}
-	sameSecrets := p.UID == "" || p.Commands == nil || p.InlineSecrets == r.keyedDigest(redact.InlineSecrets(c.Spec))
+	sameSecrets := p.UID == "" || p.InlineSecrets == r.keyedDigest(redact.InlineSecrets(c.Spec))
 	if p.SpecSHA256 != "" && (!p.sameSpec(r.Spec) || !sameSecrets) && len(changes) > 0 {
 		return p.refuse(c.Spec, "it changes machines or adds hosts, and the spec has changed since")
 	}
@@ -314,7 +296,7 @@ func (p *SavedPlan) check(r *Run) error {
 	if len(more) > 0 {
 		return p.refuse(c.Spec, "the run would also do this: "+prose.Few(more))
 	}
-	if p.Safeguards == nil || len(changes) == 0 {
+	if len(changes) == 0 {
 		return nil
 	}
 	for _, name := range r.SkipChecks {
@@ -359,7 +341,7 @@ func (p *SavedPlan) unneeded(r *Run) []finding.Finding {
 		return nil
 	}
 	planned := map[[3]string]bool{}
-	for _, c := range slices.Concat(r.savedChanges(false), r.savedCommands()) {
+	for _, c := range r.savedChanges(false) {
 		planned[c.key()] = true
 	}
 	var gone []string

@@ -33,77 +33,82 @@ func ImpactKinds() []ImpactKind {
 type Effect struct {
 	Kind ImpactKind `json:"kind"`
 	Host string     `json:"host,omitempty"`
-	What string     `json:"what"`
+	// Code identifies the effect across runs and releases: a keyword, followed by the names that it applies to.
+	Code string `json:"code,omitempty"`
+	What string `json:"what"` // for display only
 }
 
 func (e Effect) String() string { return strings.TrimPrefix(e.Host+": "+e.What, ": ") }
 
-// Effects returns the items of an impact, which may be nil. An item keeps its text when a run is resumed.
+// Effects returns the items of an impact, which may be nil. An item keeps its code when a run is resumed.
 func (i *Impact) Effects() (out []Effect) {
 	if i == nil {
 		return nil
 	}
-	add := func(kind ImpactKind, what string, hosts ...string) {
+	add := func(kind ImpactKind, code, what string, hosts ...string) {
 		for _, host := range hosts {
-			out = append(out, Effect{kind, host, what})
+			out = append(out, Effect{kind, host, code, what})
 		}
 	}
 	const cluster = ""
 	if len(i.PreviousVersions) > 0 {
-		add(Upgrades, "change to Kubernetes "+i.Version, cluster)
+		add(Upgrades, "upgrade "+i.Version, "change to Kubernetes "+i.Version, cluster)
 	}
 	for _, h := range i.Added {
-		add(Machines, "add the host", h.Name)
+		add(Machines, "add-host", "add the host", h.Name)
 	}
 	for _, h := range i.Replaced {
-		add(Machines, "replace the host", h.Name)
+		add(Machines, "replace-host", "replace the host", h.Name)
 	}
 	for _, h := range i.Removed {
-		add(Deletions, "remove the host", h.Name)
+		add(Deletions, "remove-host", "remove the host", h.Name)
 	}
-	add(Drains, "drain the node", i.Drains...)
+	add(Drains, "drain", "drain the node", i.Drains...)
 	for _, e := range i.Evictions {
-		add(Drains, "evict pods of "+e.Kind+" "+e.Namespace+"/"+e.Name, cluster)
+		workload := e.Kind + " " + e.Namespace + "/" + e.Name
+		add(Drains, "evict "+workload, "evict pods of "+workload, cluster)
 	}
 	for _, in := range slices.Concat(i.Restarts, i.Stops) {
-		add(Restarts, "interrupt "+in.Component, in.Hosts...)
+		add(Restarts, "restart "+in.Component, "interrupt "+in.Component, in.Hosts...)
 	}
 	if len(i.APIDowntime) > 0 {
-		add(Downtime, "interrupt the Kubernetes API", cluster)
+		add(Downtime, "api-downtime", "interrupt the Kubernetes API", cluster)
 	}
 	for _, o := range i.Outages {
 		host := cluster // Pods can move between a review and its run.
 		if slices.ContainsFunc(i.Replaced, func(h inventory.Host) bool { return h.Name == o.Node }) {
 			host = o.Node
 		}
-		add(Downtime, "take down "+o.Kind+" "+o.Namespace+"/"+o.Name, host)
+		workload := o.Kind + " " + o.Namespace + "/" + o.Name
+		add(Downtime, "outage "+workload, "take down "+workload, host)
 	}
 	for _, g := range i.Grants {
 		for _, subject := range g.Subjects {
-			add(Access, strings.TrimSuffix("grant "+g.Role+" to "+subject+" in namespace "+g.Namespace, " in namespace "), cluster)
+			what := strings.TrimSuffix("grant "+g.Role+" to "+subject+" in namespace "+g.Namespace, " in namespace ")
+			add(Access, "grant "+g.Namespace+"/"+g.Role+" "+subject, what, cluster)
 		}
 	}
 	if !i.NewCluster {
 		for _, name := range i.Recipients.Added {
-			add(Access, "encrypt the keys for "+name, cluster)
+			add(Access, "add-recipient "+name, "encrypt the keys for "+name, cluster)
 		}
 	}
 	if i.Recipients.Decrypts {
-		add(Access, "store the keys without encryption", cluster)
+		add(Access, "decrypt-state", "store the keys without encryption", cluster)
 	}
 	for _, name := range i.Recipients.Removed {
-		add(Withdrawals, "stop encrypting the keys for "+name, cluster)
+		add(Withdrawals, "remove-recipient "+name, "stop encrypting the keys for "+name, cluster)
 	}
 	for _, w := range i.Withdrawals {
 		if w.Unseen != "" {
-			add(Withdrawals, "take away "+w.What, cluster)
+			add(Withdrawals, "withdraw "+w.Code, "take away "+w.What, cluster)
 		}
 		for _, user := range w.Users {
-			add(Withdrawals, "take away "+w.What+" from "+user, cluster)
+			add(Withdrawals, "withdraw "+w.Code+" "+user, "take away "+w.What+" from "+user, cluster)
 		}
 	}
 	for _, data := range i.DeletedData {
-		add(Deletions, "delete "+data, cluster)
+		add(Deletions, "delete-data "+data.Code, "delete "+data.What, cluster)
 	}
 	return slices.Concat(out, i.OfSteps, i.OfContent)
 }
@@ -119,15 +124,17 @@ func (i *Impact) Kinds() []ImpactKind {
 
 // Beyond describes the effects that an approval lacks. An approved change of a machine covers every effect on its host.
 func Beyond(effects, approved []Effect) (out []string) {
-	known, machines := map[Effect]bool{}, map[string]bool{}
+	type key struct{ host, code string }
+	known, machines := map[key]bool{}, map[string]bool{}
 	for _, e := range approved {
-		if known[e] = true; e.Kind == Machines && e.Host != "" {
+		known[key{e.Host, e.Code}] = true
+		if e.Kind == Machines && e.Host != "" {
 			machines[e.Host] = true
 		}
 	}
 	for _, e := range effects {
-		if !known[e] && !machines[e.Host] {
-			known[e], out = true, append(out, e.String())
+		if k := (key{e.Host, e.Code}); !known[k] && !machines[e.Host] {
+			known[k], out = true, append(out, e.String())
 		}
 	}
 	return out

@@ -63,12 +63,15 @@ type Impact struct {
 	Grants                   []resource.Grant
 	Recipients               state.Recipients // who can decrypt the cluster's keys
 	Withdrawals              []withdrawal.Withdrawal
-	DeletedData              []string
+	DeletedData              []Data
 	OfSteps                  []Effect // those that the steps or the provider's changes show, such as deleted objects
 	OfContent                []Effect // those that the files and objects of the steps may have
 	RequiredFlags            []string // that "up" needs to apply the plan
 	Incomplete               bool     // some resources could not be inspected, so the impact may be larger
 }
+
+// Data is something that a run destroys. Its fields are like those of Effect.
+type Data struct{ Code, What string }
 
 // Interruption is a component that is restarted or stopped.
 type Interruption struct {

@@ -11,7 +11,6 @@ import (
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/report/finding"
-	"clusterctl/phases/storage/state"
 	"clusterctl/provision/remedy"
 )
 
@@ -30,12 +29,9 @@ func Checks() []check.Check {
 	}
 }
 
-func finalizes(in check.Input) bool {
-	c := in.Cluster
-	return c.AdoptionStep == cluster.Finalize && c.Adoption != nil && c.Adoption.Stage != state.Finalizing
+func startsAdoptionStep(in check.Input) bool {
+	return in.Cluster.FinalizesAdoption() || in.Cluster.StartsAdoption()
 }
-
-func startsAdoptionStep(in check.Input) bool { return finalizes(in) || in.Cluster.StartsAdoption() }
 
 func adoptionHealth(_ context.Context, in check.Input) ([]finding.Finding, error) {
 	var problems []string
@@ -48,7 +44,7 @@ func adoptionHealth(_ context.Context, in check.Input) ([]finding.Finding, error
 		}
 	}
 	for _, m := range in.Cluster.Etcd.Members {
-		if _, ok := in.Cluster.Inventory.Get(m.Name); !ok && !finalizes(in) {
+		if _, ok := in.Cluster.Inventory.Get(m.Name); !ok && !in.Cluster.FinalizesAdoption() {
 			problems = append(problems, fmt.Sprintf("etcd member %s is not a control-plane node", m.Title()))
 		}
 	}

@@ -48,7 +48,7 @@ func TestReinstallNamesWhatItDeletesAndKeepsVolumes(t *testing.T) {
 	if _, err := Host(t.Context(), o, Request{Host: workflowtest.Worker, Force: true}); !errors.Is(err, workflowtest.ErrNo) {
 		t.Fatalf("error %v", err)
 	}
-	if got := p.Plans[0].Impact.DeletedData; !slices.Equal(got, []string{"the containers, images, pod logs and emptyDir volumes on " + workflowtest.Worker}) {
+	if got := p.Plans[0].Impact.DeletedData; !slices.Equal(got, []session.Data{{Code: "node " + workflowtest.Worker, What: "the containers, images, pod logs and emptyDir volumes on " + workflowtest.Worker}}) {
 		t.Errorf("deleted data %q", got)
 	}
 }

@@ -43,7 +43,7 @@ func addDataLoss(r *run.Run, impact *session.Impact) {
 		}
 	}
 	if len(impact.APIDowntime) > 0 {
-		impact.DeletedData = slices.Insert(impact.DeletedData, 0, "all changes to API objects since the backup")
+		impact.DeletedData = slices.Insert(impact.DeletedData, 0, session.Data{Code: "since-backup", What: "all changes to API objects since the backup"})
 	}
 }
 

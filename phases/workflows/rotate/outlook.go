@@ -78,11 +78,11 @@ func (w *Workflow) foresee(request rekey.Request) error {
 		if request.Back {
 			what = "the kubeconfigs of the new cluster CA"
 		}
-		w.outlook.withdrawals = append(w.outlook.withdrawals, withdrawal.Withdrawal{What: what, Unseen: "copies of admin.kubeconfig, and kubeconfigs that the history lacks",
+		w.outlook.withdrawals = append(w.outlook.withdrawals, withdrawal.Withdrawal{Code: "kubeconfigs", What: what, Unseen: "copies of admin.kubeconfig, and kubeconfigs that the history lacks",
 			Users: w.holders(func(issuer string) bool { return revokes || issuer == "" || (issuer == admin.Issuer()) == signerEnds })})
 	}
 	if stages.EndsTokens {
-		w.outlook.withdrawals = append(w.outlook.withdrawals, withdrawal.Withdrawal{What: "the tokens of the dropped service account key", Unseen: "clients that keep such a token"})
+		w.outlook.withdrawals = append(w.outlook.withdrawals, withdrawal.Withdrawal{Code: "tokens", What: "the tokens of the dropped service account key", Unseen: "clients that keep such a token"})
 	}
 	return nil
 }

@@ -186,7 +186,7 @@ func (w *Workflow) foreseeRevocation(ctx context.Context, stored *pki.Secrets, m
 		return err
 	}
 	if w.outlook.restartsPods || stored.Stage(clusterCA) == pki.Switched {
-		loss := withdrawal.Withdrawal{What: "API access for pods that do not restart in time", Users: w.stages.PodsAtRisk(ctx, w.outlook.restartsPods)}
+		loss := withdrawal.Withdrawal{Code: "pod-api-access", What: "API access for pods that do not restart in time", Users: w.stages.PodsAtRisk(ctx, w.outlook.restartsPods)}
 		if w.outlook.restartsPods {
 			loss.Unseen = "which rollouts will get stuck"
 		}
