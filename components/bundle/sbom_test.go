@@ -21,7 +21,7 @@ func TestProgramsWithCNeedTheTargetsCompiler(t *testing.T) {
 		other = "amd64"
 	}
 	for goarch, want := range map[string]string{
-		other:          "; install the cross toolchain: dpkg --add-architecture " + other,
+		other:          "; install the cross toolchain: sh -c \"dpkg --add-architecture " + other,
 		runtime.GOARCH: "; install them: apt-get install libseccomp-dev gcc pkg-config",
 	} {
 		_, _, err := toolchain{goarch: goarch}.inputs(t.Context(), release.Artifact{Name: "runc", Cgo: "libseccomp"})

@@ -33,7 +33,7 @@ func TestRemediesNameWhatThereIs(t *testing.T) {
 	}
 	field, name, target := regexp.MustCompile(`\bspec(\.[a-zA-Z0-9]+)+`), regexp.MustCompile(`(?:^|[^\\\w])([a-z]+[A-Z]\w+)`), regexp.MustCompile(`\bmake ([a-z-]+)$`)
 	check, page := regexp.MustCompile(`ignorePreflight: \[([a-z-]+)`), regexp.MustCompile(`\bdocs/[a-z/-]+\.md\b`)
-	foreign := []string{"storedVersions", "automountServiceAccountToken", "securityContext", "runAsUser", "runAsNonRoot", "schedulerName", "caBundle", "hostPath", "startsWith", "vApp", "cronJob"} // of Kubernetes, vSphere and Cilium
+	foreign := []string{"storedVersions", "automountServiceAccountToken", "securityContext", "runAsUser", "runAsNonRoot", "schedulerName", "caBundle", "hostPath", "startsWith", "vApp", "vCenter", "cronJob"} // of Kubernetes, vSphere and Cilium
 	said := remedytest.Collect(t, ".").Texts
 	for text := range said {
 		for _, f := range field.FindAllString(text, -1) {

@@ -48,7 +48,8 @@ func makeSpecOptional(cmd *cobra.Command, s Streams) {
 		if omitted(args) {
 			path, err := defaultSpec(cmd, s.notes(view.Format(flagValue(cmd, "output"))))
 			if err != nil {
-				return &UsageError{remedy.With(err, remedy.Do("set CLUSTERCTL_SPEC, or name the spec file").Run(strings.Fields(cmd.CommandPath())...).Args(names...))}
+				example := append(strings.Fields(cmd.CommandPath()), required(names)...)
+				return &UsageError{remedy.With(err, remedy.Do("set CLUSTERCTL_SPEC, or name the spec file").Run(example...))}
 			}
 			args = withFirst(path, args)
 		}
@@ -99,4 +100,12 @@ func defaultSpec(cmd *cobra.Command, note func(string)) (string, error) {
 	}
 	note("using " + found.Specs[0] + ", the only spec in this directory")
 	return found.Specs[0], nil
+}
+
+// required returns the placeholders before the first optional one.
+func required(names []string) []string {
+	if i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, "[") }); i >= 0 {
+		return names[:i]
+	}
+	return names
 }

@@ -23,7 +23,7 @@ func TestMistakesNameTheRightCommand(t *testing.T) {
 	t.Setenv(specVariable, "")
 	expectPrinted(t, exitUsage, map[string]string{
 		"up":                         "to start a new cluster, create one: clusterctl spec init dev.yaml",
-		"kubectl get pods":           "set CLUSTERCTL_SPEC, or name the spec file: clusterctl kubectl SPEC [-- ARGUMENTS...]",
+		"kubectl get pods":           "set CLUSTERCTL_SPEC, or name the spec file: clusterctl kubectl SPEC run",
 		"kubectl a.yaml get pods -A": "put -- before the other program's arguments: clusterctl kubectl SPEC -- ARGUMENTS...",
 		"ssh a.yaml cp-1 ls -l":      "clusterctl ssh SPEC HOST -- COMMAND...",
 		"ssh a.yaml":                 "missing HOST",

@@ -39,7 +39,7 @@ func TestWrongUsageExitsThreeWithHint(t *testing.T) {
 		want string // in stderr
 	}{
 		{[]string{"--nonsense"}, "unknown flag: --nonsense"},
-		{[]string{"verson"}, "unknown command \"verson\" for \"clusterctl\"\n         did you mean version?"},
+		{[]string{"verson"}, "unknown command \"verson\" for \"clusterctl\"; did you mean version?"},
 		{[]string{"version", "extra"}, `"extra"`},
 		{[]string{"version", "--nonsense"}, `run "clusterctl version --help" for usage`},
 		{[]string{"version", "-o", "yaml"}, `"yaml" is not a supported format: must be "text" or "json"`},

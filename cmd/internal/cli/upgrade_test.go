@@ -17,7 +17,7 @@ func TestUpgradeFlagsThatMakeNoSense(t *testing.T) {
 		args []string
 		says string
 	}{
-		"pool":         {[]string{"--workers", "gpu"}, "no such pool\n         available pools: default"},
+		"pool":         {[]string{"--workers", "gpu"}, "no such pool; available pools: default"},
 		"both":         {[]string{"--workers", "default", "--control-plane-only"}, "cannot be used with"},
 		"budget":       {[]string{"--stuck-budget", "wait"}, `"stop", "skip" or "delete"`},
 		"unavailable":  {[]string{"--max-unavailable", "0"}, `must be a positive number or percentage, such as 2 or 10%, got "0"`},

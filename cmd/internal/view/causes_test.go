@@ -29,7 +29,7 @@ func TestDifferencesFillTheRestOfTheScreen(t *testing.T) {
 		{Host: "w-1", Check: "status", Severity: "error", Message: "node w-1 is NotReady" + strings.Repeat("\ndetail", 16)},
 		{Host: "w-1", Check: "changes", Severity: "warning", Message: "differences\nthe first" + strings.Repeat("\nanother", 25)},
 	}}
-	if text := (Output{}).causesText(c); strings.Count(text, "\n") > screenLines || !strings.Contains(text, "  the first\n  another\n") || !strings.Contains(text, "  ...\n") {
+	if text := (Output{}).causesText(c); strings.Count(text, "\n") > screenLines || !strings.Contains(text, "  | the first\n  | another\n") || !strings.Contains(text, "  ...\n") {
 		t.Error(text)
 	}
 }

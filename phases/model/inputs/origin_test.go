@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
+	"clusterctl/components/bundle"
 	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/storage/state"
@@ -34,7 +35,7 @@ func TestBaseIsNamedForAMissingFile(t *testing.T) {
 		}
 		if _, err = inputs.SpecFiles(s); err == nil {
 			_, err = inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: phasetest.HostsOf(t, s), State: state.Open("dev.yaml", "dev"),
-				Now: phasetest.Noon, Rand: rand.Reader, OwnAddons: readAddons})
+				Bundle: new(bundle.Bundle), Now: phasetest.Noon, Rand: rand.Reader, OwnAddons: readAddons})
 		}
 		if err == nil || !strings.HasPrefix(err.Error(), want) || !strings.Contains(err.Error(), "missing") {
 			t.Errorf("error %v, want the prefix %q", err, want)
