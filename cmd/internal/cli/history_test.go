@@ -74,7 +74,8 @@ func TestHistoryShowsTheStepsOfAFailedRun(t *testing.T) {
 Command:      up
 Started:      2026-03-01T09:00:00Z
 Result:       failed after 1m00s
-Error:        address in use
+Error:
+| address in use
 
 TIME      PHASE  HOST  RESULT  STEP
 09:00:00  etcd   cp-1  done    update file /etc/etcd.yaml

@@ -115,7 +115,7 @@ func (o Output) RunDetails(d RunDetails) error {
 		}
 		if d.Error != "" {
 			// Anyone who can write the state can write this text.
-			b.WriteString(o.cause(fmt.Sprintf("%-13s ", "Error:"), d.Error))
+			b.WriteString(o.cause("", "Error:\n"+d.Error))
 		}
 		var rows [][]string
 		for _, s := range d.Steps {
