@@ -68,7 +68,7 @@ func (c *command) readers() map[string]func() {
 		}
 	}
 	return map[string]func(){
-		"true": nothing, "busy": nothing, "upload-state": c.uploadState, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing, "packed-keys": nothing,
+		"true": nothing, "busy": nothing, "upload-state": c.uploadState, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing, "route": nothing, "packed-keys": nothing,
 		"probe": c.probe, "profile": c.profile, "starts": c.starts, "vitals": c.vitals, "certificates": c.certificates, "backups": c.listBackups,
 		"cat":          func() { each(c.args, "%s") },
 		"authorities":  func() { each(c.args[:1], "%s") },
@@ -256,7 +256,7 @@ func (c *command) sandbox() error {
 	if c.args[0] == "connect" {
 		c.printf(`{"ips": [{"address": "%s/24"}]}`, c.podNet.Next())
 	} else {
-		c.printf("1 %s", c.podNet.Next())
+		c.printf("1 %s\nsearch %s", c.podNet.Next(), c.conditions.WildcardDomain)
 	}
 	return exitUnless(c.running("containerd.service") != nil && !c.podsFail, 1)
 }

@@ -11,14 +11,15 @@ import (
 
 // Conditions are faults of the whole world that last until a test ends them.
 type Conditions struct {
-	EtcdFull      bool           // every member reports the alarm NOSPACE
-	EtcdError     string         // every member reports this text as an alarm, and as the error of a snapshot
-	EtcdBytes     int64          // the size of every member's database; 0 means 1 MiB
-	NoSnapshots   bool           // every member fails to send a snapshot
-	SlowDisk      bool           // every member reports a p99 fsync duration of 64 ms
-	NoUpstreamDNS bool           // cluster DNS resolves no external name
-	Failures      map[string]int // the number of API requests that will fail, by path
-	Failure       error          // of these requests; nil means a timeout of etcd
+	EtcdFull       bool           // every member reports the alarm NOSPACE
+	EtcdError      string         // every member reports this text as an alarm, and as the error of a snapshot
+	EtcdBytes      int64          // the size of every member's database; 0 means 1 MiB
+	NoSnapshots    bool           // every member fails to send a snapshot
+	SlowDisk       bool           // every member reports a p99 fsync duration of 64 ms
+	NoUpstreamDNS  bool           // cluster DNS resolves no external name
+	WildcardDomain string         // a search domain of all pods, below which every name resolves
+	Failures       map[string]int // the number of API requests that will fail, by path
+	Failure        error          // of these requests; nil means a timeout of etcd
 }
 
 const slowSyncs = `# TYPE etcd_disk_wal_fsync_duration_seconds histogram

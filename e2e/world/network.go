@@ -82,7 +82,7 @@ func (h shell) connect(network string, to netip.AddrPort) (net.Conn, error) {
 	p := target.running(servers[port])
 	if port == 53 || p == nil && port == 2380 && target.files[listeningMark] != nil {
 		near, far := pipe(endpoint{}, h.power, h.session.alive)
-		go serveDNS(far, network, h.conditions.NoUpstreamDNS)
+		go serveDNS(far, network, h.conditions)
 		return near, nil
 	}
 	if p == nil || port == 6443 && !p.notified {
@@ -149,7 +149,7 @@ func (m *machine) apiServer() (chosen *process) {
 }
 
 // serveDNS resolves every name to the API's Service. Without an upstream server, it fails for names outside the cluster.
-func serveDNS(conn net.Conn, network string, noUpstream bool) {
+func serveDNS(conn net.Conn, network string, conditions Conditions) {
 	defer func() { _ = conn.Close() }()
 	prefix, question := map[string]int{"tcp": 2}[network], make([]byte, 512)
 	var m dnsmessage.Message
@@ -157,10 +157,14 @@ func serveDNS(conn net.Conn, network string, noUpstream bool) {
 		return
 	}
 	m.Response, m.RecursionAvailable, m.Additionals = true, true, nil
-	if q := m.Questions[0]; noUpstream && !strings.Contains(q.Name.String(), ".svc.") {
+	if q := m.Questions[0]; conditions.NoUpstreamDNS && !strings.Contains(q.Name.String(), ".svc.") {
 		m.RCode = dnsmessage.RCodeServerFailure
 	} else if q.Type == dnsmessage.TypeA {
-		m.Answers = []dnsmessage.Resource{{Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}, Body: &dnsmessage.AResource{A: apiService.As4()}}}
+		address := apiService
+		if conditions.WildcardDomain != "" && strings.HasSuffix(q.Name.String(), "."+conditions.WildcardDomain+".") {
+			address = netip.MustParseAddr("192.0.2.80")
+		}
+		m.Answers = []dnsmessage.Resource{{Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}, Body: &dnsmessage.AResource{A: address.As4()}}}
 	}
 	answer := must(m.Pack())
 	_, _ = conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(answer)))[:prefix], answer...))

@@ -91,6 +91,10 @@ func (f fieldsOf) Get(name string) string {
 	switch pod, _ := f.object.(*corev1.Pod); name {
 	case "metadata.name":
 		return f.GetName()
+	case "metadata.namespace":
+		return f.GetNamespace()
+	case "spec.hostNetwork":
+		return strconv.FormatBool(pod.Spec.HostNetwork)
 	case "spec.nodeName":
 		return pod.Spec.NodeName
 	case "status.phase":

@@ -36,6 +36,11 @@ func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (t
 	list := sync.OnceValues(func() ([]Kept, error) { return listCopies(s.Copies) })
 	if s.Spec.Spec.Etcd.BackupUpload != nil {
 		newest, err := newestUpload(ctx, e)
+		if err != nil && overdue(newest, now, s.Spec.BackupEvery()) { // A host that does not respond may have made the newest upload.
+			if ranked, unlisted := in.newestOf(list); unlisted == nil && len(ranked) > 0 {
+				newest, err = ranked[0].Record.Taken, nil
+			}
+		}
 		member := "HOST"
 		if members := e.Cluster.Inventory.Members(); len(members) > 0 {
 			member = members[0].Name
@@ -44,10 +49,7 @@ func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (t
 			remedy.Do("check the upload log").Run("clusterctl", "ssh", s.Spec.Path, member, "--root", "--", "journalctl", "--unit", "etcd-backup")), s.judgeContent(in, list, keys)...)
 	}
 	var newest time.Time
-	ranked, err := list()
-	if err == nil {
-		ranked, err = in.newest(ranked)
-	}
+	ranked, err := in.newestOf(list)
 	var missingKeys []finding.Finding
 	if err == nil && len(ranked) > 0 {
 		newest, missingKeys = ranked[0].Record.Taken, s.judgeContent(in, list, keys)
@@ -56,6 +58,14 @@ func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (t
 	}
 	return newest, append(judgeOffSite(newest, now, manualInterval, err,
 		remedy.Do("for automatic uploads, add bucket credentials to spec.etcd.backupUpload").Then("or run this command daily").Run("clusterctl", "etcd", "backup", s.Spec.Path)), missingKeys...)
+}
+
+func (in *search) newestOf(list func() ([]Kept, error)) ([]Kept, error) {
+	listed, err := list()
+	if err != nil {
+		return nil, err
+	}
+	return in.newest(listed)
 }
 
 // judgeContent reports a damaged snapshot or missing keys. The callers report a bucket that cannot be read.
@@ -127,6 +137,9 @@ func judgeOffSite(newest, now time.Time, interval time.Duration, err error, do r
 
 func newestUpload(ctx context.Context, e *access.Clients) (newest time.Time, err error) {
 	var errs []error
+	if silent := len(e.Cluster.Inventory.Members()) - len(e.Cluster.EtcdHosts()); silent > 0 {
+		errs = append(errs, fmt.Errorf("%d of the etcd hosts cannot be asked", silent))
+	}
 	for _, member := range e.Cluster.EtcdHosts() {
 		h, err := e.Hosts.Get(member.Name)
 		if err != nil {

@@ -41,7 +41,7 @@ func PreflightChecks() []PreflightCheck {
 		{"swap", "swap can be disabled permanently"},
 		{"memory", "enough memory for the host's role"},
 		{"cpus", "enough CPUs for the host's role"},
-		{"mounts", "the declared or previously used file systems for the data of etcd, containerd, the kubelet and volumes are mounted, and no mount covers etcd's data; cannot be ignored where etcd would get new data"},
+		{"mounts", "the declared or previously used file systems for the data of etcd, containerd, the kubelet and volumes are mounted, no mount covers etcd's data, and network file systems respond; cannot be ignored where etcd would get new data"},
 		{"disk", "enough free space for binaries, images and data"},
 		{"disk-speed", "disk write latency is low enough for etcd"},
 		{"noexec", "installation directories are not mounted noexec"},

@@ -77,7 +77,7 @@ func (s *session) doctor(ctx context.Context, all bool) error {
 		return err
 	}
 	out := view.Checkup{At: time.Now(), Cluster: s.Spec.Metadata.Name, UnattendedUntil: found.Unattended, Unfinished: found.Run.Unfinished, NextSteps: found.NextSteps, Causes: found.Causes, All: all,
-		Hosts: clocks(found.Run), Findings: s.filteredFindings(found.Findings)}
+		Hosts: clocks(found.Run), Untested: found.Untested, Findings: s.filteredFindings(found.Findings)}
 	if err := s.results().Checkup(out); err != nil {
 		return err
 	}

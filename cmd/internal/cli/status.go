@@ -33,20 +33,25 @@ func newStatusCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
-	cmd.Flags().BoolVar(&watch, "watch", false, "first show the progress of the run that holds the cluster lock, until it ends")
-	cmd.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for the cluster to have no problem")
+	cmd.Flags().BoolVar(&watch, "watch", false, "first show the progress of the run that holds the cluster lock, and exit with 1 unless it finishes")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for the cluster to have no problem and no run in progress")
 	return cmd
 }
 
 func (s *session) status(ctx context.Context, watch bool, wait time.Duration) error {
+	var watched *workflow.ActiveRun
 	if watch {
-		if err := s.watch(ctx); err != nil {
+		var err error
+		if watched, err = s.watch(ctx); err != nil {
 			return err
 		}
 	}
-	seen, err := troubleshoot.AwaitHealthy(ctx, s.Session, wait)
+	seen, verdict, err := troubleshoot.AwaitHealthy(ctx, s.Session, wait)
 	if err != nil {
 		return err
+	}
+	if watched != nil {
+		verdict = cmp.Or(verdict, troubleshoot.JudgeWatched(*watched, &seen))
 	}
 	shown := shownStatus(seen)
 	local, _ := backup.List(s.State) // "etcd backups" reports a list that cannot be read.
@@ -61,19 +66,21 @@ func (s *session) status(ctx context.Context, watch bool, wait time.Duration) er
 			return false
 		})
 	}
-	return cmp.Or(s.results().Status(shown), seen.Verdict(), err)
+	return cmp.Or(s.results().Status(shown), verdict, err)
 }
 
-// watch prints a line whenever the progress of the current run changes.
-func (s *session) watch(ctx context.Context) error {
+// watch prints a line whenever the progress of the current run changes. It returns the last progress, or nil without a run.
+func (s *session) watch(ctx context.Context) (watched *workflow.ActiveRun, err error) {
 	last := ""
-	return s.Watch(ctx, func(run workflow.ActiveRun) bool {
+	err = s.Watch(ctx, func(run workflow.ActiveRun) bool {
+		watched = &run
 		if text := view.ActiveRunText(run); text != last {
 			last = text
 			s.notice("", text)
 		}
 		return true
 	})
+	return watched, err
 }
 
 // layerCodes identify the problems of status that have no code of their own.
@@ -86,7 +93,7 @@ func shownStatus(s status.Status) view.Status {
 	out := view.Status{
 		At: s.At, Cluster: s.Cluster, KubernetesVersion: s.Kubernetes, UnfinishedRun: s.UnfinishedRun.Problem(), Former: s.Former, Rollout: s.Rollout,
 		Verified: s.Verified, UnattendedUntil: s.Unattended, Rotations: s.Rotations, Leaked: s.Leaked, Adoption: s.Adoption, Unfinished: s.Unfinished,
-		Standby: s.Standby, Etcd: s.Etcd, API: s.API, VirtualIP: s.VirtualIP,
+		Standby: s.Standby, Etcd: s.Etcd, API: s.API, VirtualIP: s.VirtualIP, Untested: s.Untested,
 	}
 	if !s.Proven.At.IsZero() {
 		out.ProvenRestore = &view.ProvenRestore{Host: s.Proven.Host, At: s.Proven.At.UTC(), Seconds: int(s.Proven.Took.Seconds()), Keys: s.Proven.Keys}

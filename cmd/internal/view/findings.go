@@ -11,6 +11,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"clusterctl/phases/diagnostics/advice"
+	"clusterctl/phases/diagnostics/status"
 	"clusterctl/phases/model/pending"
 	"clusterctl/provision/remedy"
 )
@@ -102,12 +103,13 @@ type Checkup struct {
 	// Unfinished lists the operations that have begun and not ended.
 	Unfinished []pending.Operation `json:"unfinished,omitempty"`
 	// UnattendedUntil is as in [Status].
-	UnattendedUntil time.Time      `json:"unattendedUntil,omitzero"`
-	Hosts           []HostClock    `json:"hosts"`
-	Findings        []Finding      `json:"findings"`
-	NextSteps       []advice.Step  `json:"nextSteps,omitempty"`
-	Causes          []advice.Cause `json:"causes,omitempty"`
-	All             bool           `json:"-"` // the text lists every finding, even if there are errors
+	UnattendedUntil time.Time         `json:"unattendedUntil,omitzero"`
+	Hosts           []HostClock       `json:"hosts"`
+	Findings        []Finding         `json:"findings"`
+	NextSteps       []advice.Step     `json:"nextSteps,omitempty"`
+	Causes          []advice.Cause    `json:"causes,omitempty"`
+	Untested        []status.Untested `json:"untested,omitempty"`
+	All             bool              `json:"-"` // the text lists every finding, even if there are errors
 }
 
 // HostClock is how a host keeps time.
@@ -131,7 +133,7 @@ func (o Output) checkupText(c Checkup) string {
 	for _, h := range c.Hosts {
 		rows = append(rows, []string{h.Name, offsetCell(h), timeSyncCell(h)})
 	}
-	text := palette(o.Color).bold("Cluster "+oneLine(c.Cluster)) + "\n" + o.findingsText(c.Findings)
+	text := palette(o.Color).bold("Cluster "+oneLine(c.Cluster)) + "\n" + o.findingsText(c.Findings) + o.untested(c.Untested)
 	if len(rows) > 0 {
 		text += "\n" + o.table([]string{"HOST", "CLOCK", "TIME SYNC"}, rows)
 	}

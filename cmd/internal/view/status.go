@@ -51,6 +51,8 @@ type Status struct {
 	NewestBackup time.Time `json:"newestBackup,omitzero"`
 	// Warnings do not affect the exit code.
 	Warnings remedy.Problems `json:"warnings,omitempty"`
+	// Untested lists the tests that did not run. They do not affect the exit code.
+	Untested []status.Untested `json:"untested,omitempty"`
 	// Standby lists the autoscaled hosts that are not in Hosts, because they are off or are being started or stopped.
 	Standby []status.StandbyHost `json:"standby,omitempty"`
 	// VirtualIP is omitted if the spec has none.
@@ -156,7 +158,7 @@ func (o Output) statusText(s Status) string {
 		if len(others) > 0 {
 			summary = paint.yellow("No problems other than " + strings.Join(others, " and ") + " (shown above).")
 		}
-		b.WriteString("\n" + summary + "\n")
+		b.WriteString("\n" + summary + "\n" + o.untested(s.Untested))
 		return b.String()
 	}
 	b.WriteString("\n" + paint.bold("PROBLEMS") + "\n")
@@ -166,10 +168,23 @@ func (o Output) statusText(s Status) string {
 	for _, problem := range s.Problems {
 		b.WriteString(o.problems(paint.red("!")+" ", problem))
 	}
+	b.WriteString(o.untested(s.Untested))
 	if !s.Verified.IsZero() {
 		fmt.Fprintf(&b, "All health checks passed when \"up\" last finished, at %s.\n", s.Verified.UTC().Format("2006-01-02 15:04:05 UTC"))
 	}
 	return b.String()
+}
+
+// untested prints one line for each reason.
+func (o Output) untested(tests []status.Untested) (text string) {
+	for _, group := range fold(tests, func(a, b status.Untested) bool { return a.Reason == b.Reason }) {
+		var names []string
+		for _, t := range group {
+			names = append(names, t.Test)
+		}
+		text += o.paragraph("Not tested: ", strings.Join(names, ", ")+" ("+oneLine(group[0].Reason)+")")
+	}
+	return text
 }
 
 func (o Output) hostTable(s Status) string {

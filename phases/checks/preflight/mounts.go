@@ -3,6 +3,7 @@ package preflight
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/components"
@@ -61,6 +62,17 @@ func mounts(m machine) (out []Finding) {
 			action = remedy.Join(mount, remedy.Do("to keep it mounted, add it to /etc/fstab").Then("if the disk is dead or no longer used, delete its line in %s instead", observe.UndeclaredMounts))
 		}
 		out = append(out, f.With(&remedy.Repair{Action: action}))
+	}
+	return out
+}
+
+// hungMounts blocks no run, because only the pods that use such a mount wait for it.
+func hungMounts(m machine) (out []Finding) {
+	for _, mount := range m.report.HungMounts {
+		point, kind, _ := strings.Cut(mount, " ")
+		f := Finding{Code: "hung-mount", Severity: SeverityWarning, Damage: true, Message: fmt.Sprintf("the %s mount at %s does not respond, so pods that use it hang", kind, point)}
+		out = append(out, f.With(&remedy.Repair{Action: remedy.Do("restore the server of the mount at %s, or the connection to it", point).
+			Then("if the server is gone for good, detach the mount with umount --force --lazy")}))
 	}
 	return out
 }

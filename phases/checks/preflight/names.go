@@ -88,7 +88,7 @@ func resolver(m machine) []Finding {
 	out = append(out, searchDomains(m, file, lines)...)
 	for _, domain := range m.report.Wildcards {
 		out = append(out, warning(remedy.Do("remove the domain from the resolver's configuration, or remove the wildcard record from DNS"),
-			"the search domain %s has a wildcard record, so DNS lookups of nonexistent names would succeed in pods", domain)...)
+			"the search domain %s has a wildcard record, so external names and full Service names resolve to its address in pods", domain)...)
 	}
 	return out
 }

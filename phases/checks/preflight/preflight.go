@@ -143,7 +143,7 @@ func Checks() []Check {
 		{"swap", perHost(swap)},
 		{"memory", perHost(memory)},
 		{"cpus", perHost(cpus)},
-		{MountsCheck, perHost(func(m machine) []Finding { return append(coveringMount(m), mounts(m)...) })},
+		{MountsCheck, perHost(func(m machine) []Finding { return slices.Concat(coveringMount(m), mounts(m), hungMounts(m)) })},
 		{"disk", perHost(disk)},
 		{"disk-speed", perHost(diskSpeed)},
 		{"noexec", perHost(noexec)},

@@ -169,7 +169,7 @@ func fill(ctx context.Context, h host.Host, p Pod, vxlanPort int) error {
 	unreachable := fmt.Sprintf("cannot reach %s (%s) over the pod network", p.Host, p.Address)
 	conn, err := h.Dial(ctx, "tcp", p.Address.String())
 	if errors.Is(err, context.DeadlineExceeded) { // a refusal has come from there
-		return remedy.With(tunnelTimeout{about(ctx, unreachable, err)}, remedy.Do("check that UDP port %d (VXLAN) is open between the hosts", vxlanPort).Then("on VMware with NSX, change spec.network.vxlanPort"))
+		return remedy.With(tunnelTimeout{about(ctx, unreachable, err), p.Address.Addr()}, remedy.Do("check that UDP port %d (VXLAN) is open between the hosts", vxlanPort).Then("on VMware with NSX, change spec.network.vxlanPort"))
 	}
 	if err != nil {
 		return about(ctx, unreachable, err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -22,7 +23,10 @@ import (
 )
 
 // tunnelTimeout is a connection across the overlay that timed out.
-type tunnelTimeout struct{ error }
+type tunnelTimeout struct {
+	error
+	to netip.Addr
+}
 
 const stateTimeout = 10 * time.Second
 
@@ -37,7 +41,7 @@ type Diagnosis struct {
 	SpecPath string
 }
 
-// Explain edits faults, the results of Ask by host. If there is drift, it replaces the errors that point to a firewall.
+// Explain edits faults, the results of Ask by host. Drift or a diverted route replaces the errors that point to a firewall.
 func (d Diagnosis) Explain(ctx context.Context, faults map[string][]error) error {
 	if !slices.ContainsFunc(d.Hosts, func(h inventory.Host) bool { return slices.ContainsFunc(faults[h.Name], tunnelSilent) }) {
 		return nil
@@ -47,14 +51,22 @@ func (d Diagnosis) Explain(ctx context.Context, faults map[string][]error) error
 		return err
 	}
 	states, err := d.states(ctx)
-	drift := flannel.Compare(d.Hosts, states, nodes.Items)
-	if err != nil || len(drift) == 0 {
+	if err != nil {
+		return err
+	}
+	causes := map[string]error{}
+	for name, found := range flannel.Compare(d.Hosts, states, nodes.Items) {
+		causes[name] = remedy.Up(remedy.Do("repair the pod network"), d.SpecPath).For(fmt.Errorf("pod network: %s", cmp.Or(found.Daemon, found.Bridge)))
+	}
+	if len(causes) == 0 {
+		causes, err = d.divertedRoutes(ctx, faults)
+	}
+	if err != nil || len(causes) == 0 {
 		return err
 	}
 	for _, h := range d.Hosts {
 		faults[h.Name] = slices.DeleteFunc(faults[h.Name], tunnelSilent)
-		if found, ok := drift[h.Name]; ok {
-			cause := remedy.Up(remedy.Do("repair the pod network"), d.SpecPath).For(fmt.Errorf("pod network: %s", cmp.Or(found.Daemon, found.Bridge)))
+		if cause, ok := causes[h.Name]; ok {
 			faults[h.Name] = slices.Insert(faults[h.Name], 0, cause)
 		}
 	}

@@ -115,6 +115,11 @@ func AskFullPackets(ctx context.Context, h host.Host, pod netip.Addr) error {
 	return err
 }
 
+// WrongAddressError says that a name resolves to another address than expected.
+type WrongAddressError struct{ Got, Want netip.Addr }
+
+func (e *WrongAddressError) Error() string { return fmt.Sprintf("got %s instead of %s", e.Got, e.Want) }
+
 // AskName queries a name server over UDP, as pods do. h must come from InNamespace. If want is invalid, a response that
 // the name does not exist is enough.
 func AskName(ctx context.Context, h host.Host, server netip.Addr, name string, want netip.Addr) error {
@@ -143,7 +148,7 @@ func AskName(ctx context.Context, h host.Host, server netip.Addr, name string, w
 		}
 	}
 	if err == nil && want.IsValid() && got[0].Unmap() != want {
-		err = fmt.Errorf("got %s instead of %s", got[0], want)
+		err = &WrongAddressError{got[0], want}
 	}
 	return about(ctx, "lookup of "+name+" at "+server.String(), err)
 }

@@ -16,32 +16,32 @@ const SandboxCode = "pod-sandbox"
 
 const sandboxTimeout = 25 * time.Second
 
-// readSandboxes starts and removes a pod sandbox on each Ready node, because a node stays Ready while its runtime cannot
-// start pods. It is skipped if another problem is known, which would be the cause. An open adoption keeps its own runtime.
-func (s *Status) readSandboxes(ctx context.Context, e *engine.Env, parallel int, note func(finding.Finding)) {
-	if len(s.Problems) > 0 || s.Adoption != nil {
-		return
+// testSandboxes starts and removes a pod sandbox on each node, because a node stays Ready while its runtime cannot start pods.
+func testSandboxes(ctx context.Context, e *engine.Env, nodes []string, parallel int) outcome {
+	out := findStuckPods(ctx, e)
+	if len(out.problems) > 0 {
+		return out
 	}
-	if s.readStuckPods(ctx, e, note) {
-		return
-	}
-	err := fanout.Each(ctx, parallel, s.Hosts, func(_ int, h Host) error {
-		if h.Node != NodeReady {
-			return nil
-		}
-		err := StartsPods(ctx, e, h.Name)
-		if err == nil {
-			return nil
-		}
-		f := onHost(faultf(h.Name, "new pods cannot start: %v", err))
-		f.Reported = err.Error()
-		f.Layer, f.Code, f.Remedy = finding.Node, SandboxCode, journal(e.Cluster.Spec.Path, h.Name, "containerd.service")
-		note(f)
+	errs := make([]error, len(nodes))
+	err := fanout.Each(ctx, parallel, nodes, func(i int, name string) error {
+		errs[i] = StartsPods(ctx, e, name)
 		return nil
 	})
 	if err != nil {
-		note(faultf("", "cannot check whether pods start: %v", err))
+		return failedWith(faultf("", "cannot check whether pods start: %v", err))
 	}
+	for i, err := range errs {
+		if err != nil {
+			out.problems = append(out.problems, sandboxProblem(e, nodes[i], err.Error(), "containerd.service"))
+		}
+	}
+	return out
+}
+
+func sandboxProblem(e *engine.Env, node, reported, unit string) finding.Finding {
+	f := onHost(faultf(node, "new pods cannot start: %s", reported))
+	f.Reported, f.Layer, f.Code, f.Remedy = reported, finding.Node, SandboxCode, journal(e.Cluster.Spec.Path, node, unit)
+	return f
 }
 
 // StartsPods starts and removes a pod sandbox on a node.

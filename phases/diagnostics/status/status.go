@@ -28,6 +28,7 @@ import (
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/report/finding"
+	"clusterctl/phases/storage/state"
 	"clusterctl/pki"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -43,6 +44,7 @@ type Status struct {
 	Kubernetes    string          // version in the spec
 	Former        string          // version that the control plane emulates, and that the cluster may go back to; empty: none
 	UnfinishedRun finding.Finding // the last run, unless it has succeeded
+	LastRun       state.Run       // zero if the history is empty
 	Running       bool            // UnfinishedRun still holds the lock
 	Rollout       *Rollout        // nil unless one is paused or stopped
 	Unfinished    []pending.Operation
@@ -59,7 +61,8 @@ type Status struct {
 	VirtualIP     *VirtualIP // nil: the spec has none
 	Problems      []finding.Finding
 	Warnings      []finding.Finding // do not affect the verdict
-	OffSite       time.Time         // when the newest backup in the bucket was taken; zero: none
+	Untested      []Untested
+	OffSite       time.Time // when the newest backup in the bucket was taken; zero: none
 
 	unreachable error
 }
@@ -210,7 +213,11 @@ func Read(ctx context.Context, e *engine.Env, seen cluster.Snapshot, stored *pki
 	s.readVirtualIP(ctx, e, note)
 	s.readNodes(ctx, e, note)
 	s.readLeaseConflicts(ctx, e, parallel, note)
-	if !slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Node == NodeUnknown }) { // Both need the API.
+	s.judge(c.Spec.Path, !c.Inventory.ExternalEtcd, note)
+	awaitPodTests := s.startPodTests(ctx, e, parallel)
+	if slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Node == NodeUnknown }) {
+		s.Untested = append(s.Untested, Untested{NetworkTest, "the API does not respond"})
+	} else {
 		s.readNetwork(ctx, e, parallel, note)
 		s.readStrangers(ctx, e, note)
 		s.readLeaseWebhooks(ctx, e)
@@ -219,8 +226,7 @@ func Read(ctx context.Context, e *engine.Env, seen cluster.Snapshot, stored *pki
 	for _, h := range s.Hosts {
 		s.Warnings = append(s.Warnings, uncheckedRestarts(h)...)
 	}
-	s.judge(c.Spec.Path, !c.Inventory.ExternalEtcd, note)
-	s.readSandboxes(ctx, e, parallel, note)
+	awaitPodTests(note)
 	s.blameOldCAs(c.Spec.Path, stored.Trusted(pki.ClusterCA), note)
 	s.blameFaulty(c.Spec.Path)
 	slices.SortFunc(s.Problems, byCause)
@@ -416,6 +422,8 @@ func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, n
 	}
 	if checked {
 		passed = "ok"
+	} else if err == nil {
+		s.Untested = append(s.Untested, Untested{NetworkTest, "the spec names no CNI, or policies keep the hosts away from its pods"})
 	}
 	if err != nil {
 		note(symptomf(finding.API, "", "cannot check the cluster network: %v", err))

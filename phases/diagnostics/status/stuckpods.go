@@ -15,7 +15,6 @@ import (
 
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/report/finding"
 	"clusterctl/provision/timescale"
 )
 
@@ -29,22 +28,19 @@ var sandboxFailures = []string{"FailedCreatePodSandBox", "FailedCreatePodContain
 // tokenVolume begins the name of the volume that the API server adds to a pod. Its failure is not the pod's fault.
 const tokenVolume = `volume "kube-api-access-`
 
-// readStuckPods reports the nodes whose kubelet cannot create sandboxes, and whether there is one. The kubelet can fail
-// in steps that a sandbox started directly in containerd does not have.
-func (s *Status) readStuckPods(ctx context.Context, e *engine.Env, note func(finding.Finding)) bool {
+// findStuckPods reports the nodes whose kubelet cannot create sandboxes. The kubelet can fail in steps that a sandbox
+// started directly in containerd does not have.
+func findStuckPods(ctx context.Context, e *engine.Env) (out outcome) {
 	ctx, cancel := timescale.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	stuck, err := stuckNodes(ctx, e.Kube, time.Now())
 	if err != nil {
-		s.Warnings = append(s.Warnings, warning("", "cannot check for pods without a sandbox: "+err.Error()))
+		out.warnings = append(out.warnings, warning("", "cannot check for pods without a sandbox: "+err.Error()))
 	}
 	for _, node := range slices.Sorted(maps.Keys(stuck)) {
-		f := onHost(faultf(node, "new pods cannot start: %s", stuck[node]))
-		f.Reported = stuck[node]
-		f.Layer, f.Code, f.Remedy = finding.Node, SandboxCode, journal(e.Cluster.Spec.Path, node, "kubelet.service")
-		note(f)
+		out.problems = append(out.problems, sandboxProblem(e, node, stuck[node], "kubelet.service"))
 	}
-	return len(stuck) > 0
+	return out
 }
 
 // stuckNodes returns, by node, the kubelet's error for a pod that still has no sandbox. A pod does not count if

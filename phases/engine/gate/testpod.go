@@ -21,6 +21,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/flannel"
 	"clusterctl/components/release"
+	"clusterctl/phases/clients/dataplane"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/observe"
@@ -50,6 +51,7 @@ type testPod struct {
 	namespace   string     // the path of its network namespace
 	address     netip.Addr // invalid: it uses the host's network
 	nameServers []string   // empty unless the kubelet has configured the pod
+	search      []string   // likewise
 }
 
 // startStandIn stands in for a pod that is not admitted. The kubelet stops an unknown sandbox within seconds, so the
@@ -82,7 +84,7 @@ func (t *hostTest) startStandIn(ctx context.Context, h host.Host) (testPod, erro
 	if err := json.Unmarshal([]byte(out), &result); err != nil || len(result.IPs) == 0 {
 		return testPod{}, fmt.Errorf("the CNI plugin has returned no address: %s", out)
 	}
-	return testPod{namespace: "/run/netns/cni-clusterctl-test", address: result.IPs[0].Address.Addr()}, nil
+	return testPod{namespace: "/run/clusterctl-test.netns", address: result.IPs[0].Address.Addr()}, nil
 }
 
 // startAPIPod starts a pod on a host.
@@ -216,6 +218,22 @@ func StartsSandbox(ctx context.Context, e *engine.Env, h host.Host) error {
 	return err
 }
 
+// PodNamespace dials from the network namespace of a running pod.
+type PodNamespace struct {
+	host.Host
+	NameServers, Search []string // of the pod's resolv.conf
+}
+
+// EnterPod finds the sandbox of a running pod on its node.
+func EnterPod(ctx context.Context, e *engine.Env, p corev1.Pod) (PodNamespace, error) {
+	h, err := e.Hosts.Get(p.Spec.NodeName)
+	if err != nil {
+		return PodNamespace{}, err
+	}
+	found, err := findPod(ctx, h, string(p.UID))
+	return PodNamespace{dataplane.InNamespace(h, found.namespace), found.nameServers, found.search}, err
+}
+
 func findPod(ctx context.Context, h host.Host, uid string) (testPod, error) {
 	out, err := sandboxCommand(ctx, h, "find", uid)
 	if err != nil {
@@ -223,10 +241,10 @@ func findPod(ctx context.Context, h host.Host, uid string) (testPod, error) {
 	}
 	lines := strings.Split(out, "\n")
 	pid, ip, _ := strings.Cut(lines[0], " ")
-	pod := testPod{namespace: "/proc/" + pid + "/ns/net", nameServers: observe.Servers(lines[1:])}
+	pod := testPod{namespace: "/proc/" + pid + "/ns/net", nameServers: observe.Servers(lines[1:]), search: observe.Search(lines[1:])}
 	pod.address, _ = netip.ParseAddr(ip)
 	if n, err := strconv.Atoi(pid); err != nil || n == 0 {
-		return testPod{}, fmt.Errorf("the test pod's sandbox has no process: %s", lines[0])
+		return testPod{}, fmt.Errorf("the pod's sandbox has no process: %s", lines[0])
 	}
 	return pod, nil
 }

@@ -69,3 +69,15 @@ covered_etcd_data() {
   [ -e "$1" ] && [ -e /var/lib/etcd/member/snap/db ] && [ -h /run/systemd/units/invocation:etcd.service ] && return 0
   covering_mounts /var/lib/etcd/member
 }
+
+# hung_mounts prints the network and FUSE mounts that do not answer within three seconds, as mountinfo encodes them.
+hung_mounts() {
+  section hung
+  awk '{ for (i = 7; $i != "-"; i++); }
+    $(i + 1) ~ /^(nfs4?|cifs|smb3|ceph|9p|lustre|fuse(\..*)?)$/ && !seen[$3]++ && ++n <= 100 { print $5, $(i + 1) }' /proc/self/mountinfo | {
+    while IFS=' ' read -r point type; do
+      { timeout -s KILL 3 stat -f "$(printf '%b' "$point")" 3>&-; [ $? != 137 ] || printf '%s %s\n' "$point" "$type" >&3; } 3>&1 >/dev/null 2>&1 &
+    done
+    wait
+  }
+}

@@ -231,6 +231,7 @@ machine() {
   section disk; df -Pk "$@" 2>/dev/null
   section inodes; df -Pi "$@" 2>/dev/null
   missing_mounts
+  hung_mounts
   covered_etcd_data
   [ -e /etc/resolv.conf ] || { section resolver; echo missing; }
   [ ! -d /usr/lib/firewalld/policies ] || { section firewalld; echo policies; }

@@ -92,6 +92,7 @@ type Report struct {
 	Nets           []Net                     // addresses by interface
 	Routes         []netip.Prefix            // destinations, except those of flannel and of interfaces; only of hosts without an identity
 	InotifyWatches int
+	HungMounts     []string // each is a mount point and its type
 	Wildcards      []string // search domains under which a made-up name resolves
 
 	Inodes            map[string]Inodes          // by directory
@@ -140,7 +141,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 		Arch: r.section("arch"), Container: r.container(), SELinux: r.first("/sys/fs/selinux/enforce") == "1", Filesystems: r.filesystems(), Programs: r.sections["program"],
 		Inotify:        int(number(r.first("/proc/sys/fs/inotify/max_user_instances"))),
 		InotifyWatches: int(number(r.first("/proc/sys/fs/inotify/max_user_watches"))),
-		TimeSync:       r.timeSync(), Firewall: r.firewall(), Wildcards: r.sections["wildcard"], OS: r.osRelease(), Swap: r.swap, Modules: r.modules, Blocked: r.replacedModules(),
+		TimeSync:       r.timeSync(), Firewall: r.firewall(), Wildcards: r.sections["wildcard"], HungMounts: r.sections["hung"], OS: r.osRelease(), Swap: r.swap, Modules: r.modules, Blocked: r.replacedModules(),
 		ResolvConf: map[string][]string{}, Foreign: r.sections["foreign"], KeptEtcd: r.sections["kept-etcd"], Evidence: r.evidence(),
 		Registries: r.sections["registry"], LinkedTools: r.linkedTools(), Recorded: r.recorded(),
 	}

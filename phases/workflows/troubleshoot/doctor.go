@@ -35,6 +35,7 @@ type Checkup struct {
 	NextSteps  []advice.Step
 	Run        *run.Run  // the survey, which is closed
 	Unattended time.Time // as in status.Status
+	Untested   []status.Untested
 }
 
 // Verdict returns a *status.Problem if a finding is an error.
@@ -62,7 +63,7 @@ func Doctor(ctx context.Context, s session.Session) (Checkup, error) {
 	if err := r.Reconnect(); err != nil {
 		return Checkup{}, err
 	}
-	seen := status.Status{Unattended: stored.Unattended()}
+	seen := status.Status{Unattended: stored.Unattended(), Untested: status.SkippedPodTests()}
 	r.Env.Use(r.Env.Cluster.Excluding(slices.Collect(maps.Keys(r.Observed.Errors))...))
 	if !r.Model().Etcd.Condition.Unavailable() { // Without etcd, every further query would time out and report only consequences.
 		if seen, err = status.Read(ctx, r.Env, r.Observed, stored, s.Parallel); err != nil {
@@ -82,7 +83,7 @@ func Doctor(ctx context.Context, s session.Session) (Checkup, error) {
 	in := adviceInput(ctx, r, found)
 	in.Findings = append(in.Findings, whatChanged(ctx, r, advice.Diagnose(in))...)
 	d := advice.Diagnose(in)
-	return Checkup{Diagnosis: d, NextSteps: advice.Steps(in, d), Run: r, Unattended: seen.Unattended}, nil
+	return Checkup{Diagnosis: d, NextSteps: advice.Steps(in, d), Run: r, Unattended: seen.Unattended, Untested: seen.Untested}, nil
 }
 
 // checkFindings returns the findings of the host and cluster checks, and those about backups and the last run.
@@ -98,7 +99,7 @@ func checkFindings(ctx context.Context, r *run.Run, seen status.Status) []findin
 		}
 	}
 	_, offSite := r.Backups().OffSite(ctx, r.Env.Clients, seen.At)
-	checks = slices.Concat(secondCluster(ctx, r), checks, finding.Ignore(offSite, ignored))
+	checks = slices.Concat(secondCluster(ctx, r.Session, c), checks, finding.Ignore(offSite, ignored))
 	if c.Etcd.Condition != cluster.EtcdUnknown { // Otherwise, no restore is advised.
 		checks = append(checks, backup.UnreadFindings(c.Etcd.UnreadSources)...)
 	}
@@ -124,8 +125,7 @@ func renewalStopped(r *run.Run) bool {
 }
 
 // secondCluster reports the hosts that a restore removed and that have returned with their etcd data.
-func secondCluster(ctx context.Context, r *run.Run) []finding.Finding {
-	c, s := r.Env.Cluster, r.Session
+func secondCluster(ctx context.Context, s session.Session, c *cluster.Model) []finding.Finding {
 	removed := c.UncleanedMembers().Hosts
 	names := make([]string, len(removed))
 	ctx, cancel := timescale.WithTimeout(ctx, 5*time.Second)

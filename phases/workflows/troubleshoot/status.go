@@ -37,6 +37,8 @@ func Status(ctx context.Context, s session.Session) (seen status.Status, err err
 		return seen, err
 	}
 	defer r.Close()
+	second, removed := make(chan []finding.Finding, 1), r.Env.Cluster
+	go func() { second <- secondCluster(ctx, s, removed) }()
 	snapshot, err := survey.Brief(ctx, r.Env.Clients, s.Parallel)
 	if err != nil {
 		return seen, err
@@ -44,6 +46,7 @@ func Status(ctx context.Context, s session.Session) (seen status.Status, err err
 	if seen, err = status.Read(ctx, r.Env, snapshot, stored, s.Parallel); err != nil {
 		return seen, err
 	}
+	seen.Problems = append(<-second, seen.Problems...)
 	var offSite []finding.Finding
 	seen.OffSite, offSite = s.Backups().OffSite(ctx, r.Env.Clients, seen.At)
 	for _, f := range finding.Ignore(offSite, s.Spec.Spec.Host.IgnorePreflight) {
@@ -57,33 +60,6 @@ func Status(ctx context.Context, s session.Session) (seen status.Status, err err
 	return seen, err
 }
 
-// statusPeriod is the time between two surveys of AwaitHealthy.
-const statusPeriod = 5 * time.Second
-
-// AwaitHealthy repeats Status until it finds no problem, and returns the last status if the time runs out.
-func AwaitHealthy(ctx context.Context, s session.Session, limit time.Duration) (status.Status, error) {
-	end, said := time.Now().Add(limit), ""
-	for {
-		seen, err := Status(ctx, s)
-		if err != nil || seen.Verdict() == nil || !time.Now().Before(end) {
-			return seen, err
-		}
-		reason := seen.Verdict().Error()
-		if len(seen.Problems) > 0 {
-			reason = seen.Problems[0].Statement()
-		}
-		if reason != said && s.Notice != nil {
-			said = reason
-			s.Notice("", "waiting for the cluster to become healthy: "+reason)
-		}
-		select {
-		case <-time.After(min(statusPeriod, time.Until(end))):
-		case <-ctx.Done():
-			return seen, ctx.Err()
-		}
-	}
-}
-
 // readLastRun adds the unfinished operations and the result of the latest run to a status. evidence may be nil.
 func readLastRun(ctx context.Context, r *run.Run, evidence *cluster.Model, seen *status.Status) error {
 	records, err := r.Records(evidence)
@@ -94,7 +70,7 @@ func readLastRun(ctx context.Context, r *run.Run, evidence *cluster.Model, seen 
 	if found {
 		last = records.Runs[len(records.Runs)-1]
 	}
-	seen.Unfinished = pending.List(records)
+	seen.Unfinished, seen.LastRun = pending.List(records), last
 	online := r.Env.Cluster.Inventory
 	online.Hosts = r.Env.Cluster.Online(online.Hosts)
 	if by, ok := errors.AsType[*state.LockedError](r.Busy(ctx, r.Env.Hosts, online)); ok {

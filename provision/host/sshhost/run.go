@@ -217,6 +217,9 @@ func (e *shellError) remedy() remedy.Steps {
 	if strings.Contains(e.said, "This account is currently not available") { // nologin(8)
 		return remedy.Do("log in as another user, or replace this user's nologin shell on the host").Run("usermod", "-s", "/bin/sh", e.user)
 	}
+	if strings.Contains(e.said, "Your password has expired") || strings.Contains(e.said, "Your account has expired") { // sshd(8), pam_unix(8)
+		return renewPassword(e.user)
+	}
 	return remedy.Do("check /etc/ssh/sshrc, %s's ~/.ssh/rc and the shell startup files (~/.bashrc, ~/.zshenv, ~/.cshrc, config.fish)", e.user).
 		Then("in a non-interactive shell, these files must not read standard input, prompt, exit, exec another shell or redirect output")
 }

@@ -97,9 +97,16 @@ func sudoRefusal(user string, askedAgain bool, stderr []byte) error {
 			next: remedy.Do("set the host's sudoPassword to true in the spec and export CLUSTERCTL_SUDO_PASSWORD").
 				Then("or add this line to sudoers: %s ALL=(ALL) NOPASSWD: ALL", user).
 				Then("for a host that has left the spec, set spec.provider.ssh.sudoPassword")}
+	case bytes.Contains(stderr, []byte("password is expired")), bytes.Contains(stderr, []byte("Password expired")):
+		return &privilegeError{reason: "sudo refuses " + user + ", whose account or password has expired", next: renewPassword(user)}
 	case said == "":
 		said = "no reason given"
 	}
 	return &privilegeError{reason: fmt.Sprintf("sudo failed for user %s: %s", user, said),
 		next: remedy.Do("check that sudo is installed and that sudoers lets the user run all commands")}
+}
+
+func renewPassword(user string) remedy.Steps {
+	return remedy.Do("as root on the host, set a new password").Run("passwd", user).
+		Then("or let this account and its password never expire").Run("chage", "--maxdays", "-1", "--expiredate", "-1", "--lastday", "-1", user)
 }

@@ -225,6 +225,16 @@ func TestLoginShellThatRunsNothingIsTold(t *testing.T) {
 		"; log in as another user, or replace this user's nologin shell on the host: usermod -s /bin/sh root")
 }
 
+func TestExpiredPasswordHasItsOwnRemedy(t *testing.T) {
+	s := hosttest.NewServer(t, hosttest.ServerOptions{Exec: func(s hosttest.Session) int {
+		fmt.Fprintln(s.Stderr, "WARNING: Your password has expired.\nPassword change required but no TTY available.")
+		return 1
+	}})
+	inv := s.Inventory("h1")
+	inv.SSH.KeyPath = keyFile(t, "")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "passwd root", "chage --maxdays -1")
+}
+
 func TestCancelledBeforeAnythingIsCancelled(t *testing.T) {
 	h, _ := sudoHost(t, "nopasswd", false, sshhost.Options{})
 	ctx, cancel := context.WithCancel(t.Context())
