@@ -195,7 +195,7 @@ func record(t *testing.T, r Result) {
 }
 
 // clauseBreak matches the end of a clause in both forms of a message: on one line, and laid out for a terminal.
-var clauseBreak = regexp.MustCompile(`; |\n +`)
+var clauseBreak = regexp.MustCompile(`; |\n +(\| )?`)
 
 // mentions reports whether the output contains the text, which may span the lines of a laid-out message.
 func mentions(output, text string) bool {

@@ -30,19 +30,6 @@ func originOf(ctx context.Context, c *spec.Cluster) state.Origin {
 	return origin
 }
 
-// lacksCommit reports whether the checkout of a file lacks the commit of an earlier run. A shallow clone also lacks the
-// ancestors of its commit, so it counts only if that commit is older.
-func lacksCommit(ctx context.Context, file string, applied state.Origin) bool {
-	if _, err := gitBeside(ctx, file, "merge-base", "--is-ancestor", "--end-of-options", applied.Commit, "HEAD"); err == nil {
-		return false
-	}
-	if shallow, _ := gitBeside(ctx, file, "rev-parse", "--is-shallow-repository"); shallow == "false" {
-		return true
-	}
-	own := commitTime(ctx, file)
-	return own > 0 && own < applied.CommitTime
-}
-
 // commitTime returns the committer date of the checkout's commit as a Unix time, or 0 if it is unknown.
 func commitTime(ctx context.Context, file string) int64 {
 	text, _ := gitBeside(ctx, file, "rev-list", "--max-count=1", "--timestamp", "HEAD")

@@ -149,8 +149,8 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: fleet.DialContext, Getenv: os.Getenv,
 		SkipChecks: o.skipChecks, Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel, Deadline: o.deadline.Deadline,
 		Allow: o.allow, Approval: new(workflow.Approval), DryRun: o.dryRun, Report: o.outcome.report,
-		LacksCommit: func(applied state.Origin) bool { return lacksCommit(o.ctx, c.File, applied) },
-		Origin:      sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
+		Checkout: specCheckout{o.ctx, c},
+		Origin:   sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
 	if o.outcome.session = s; s.Report != nil {
 		s.Deadline.Pause = &s.Report.Pause

@@ -151,7 +151,7 @@ func TestStateMigrateFollowsTheGuide(t *testing.T) {
 	clone.expect("state migrate SPEC", exitFailed, "run the command on the machine that has the state, or name its bucket with --from")
 	clone.expect("state migrate SPEC --from https://states", exitUsage, "expected s3://BUCKET")
 	clone.expect("state migrate SPEC -o json --from s3://states/first?region=us-east-1&endpoint="+endpoint, 0, `"from": "s3://states/first/"`, `"to": "s3://states/second/"`)
-	c.expect("plan SPEC", exitUsage, "was moved from s3://states/first/ to s3://states/second?")
+	c.expect("plan SPEC", exitUsage, "was moved from s3://states/first/ to \"s3://states/second?")
 
 	clone.edit("")
 	clone.expect("up SPEC --yes", exitUsage, "clusterctl state migrate SPEC")

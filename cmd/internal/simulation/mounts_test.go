@@ -78,7 +78,7 @@ func TestMissingMountStopsOnlyWhatItEndangers(t *testing.T) {
 		s.exits(0, "etcd backup")
 
 		s.Write("w-1", "/etc/fstab", entry, 0o644)
-		s.exits(1, "doctor", "containerd's data on it is not visible", "mount the disk at /var/lib, and reboot the host")
+		s.exits(1, "doctor", "containerd's data on it is not visible", "mount the disk at /var/lib; then reboot the host")
 		s.Write("cp-1", "/etc/fstab", entry, 0o644)
 		s.exits(0, "up --yes", "mounting it would hide the current data", "stop etcd.service, move its data to the disk, and mount the disk at /var/lib")
 		s.exits(1, "etcd restore --from latest --yes", `the "mounts" check failed on cp-1`)

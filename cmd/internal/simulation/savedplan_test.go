@@ -3,9 +3,7 @@ package simulation
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -146,15 +144,8 @@ func TestDeadlineStartsNoFurtherHost(t *testing.T) {
 
 func TestPlanNotesACheckoutThatLacksTheAppliedCommit(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
-		seconds := 1_700_000_000
-		git := func(args ...string) {
-			cmd := exec.Command("git", append([]string{"-C", s.dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...)
-			seconds++
-			cmd.Env = append(os.Environ(), fmt.Sprintf("GIT_COMMITTER_DATE=%d +0000", seconds))
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
-		}
+		run := gitIn(t)
+		git := func(args ...string) { run(s.dir, args...) }
 		s.layOut("cp-1")
 		git("init")
 		git("add", "cluster.yaml")

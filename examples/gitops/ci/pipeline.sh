@@ -179,7 +179,7 @@ foreign_state() {
   git diff --raw --no-renames --diff-filter=d "$range" -- "$state" |
     grep -vE "^:[0-9]+ 100644 [^$tab]*$tab$state/(\.git(ignore|attributes)|[^/]+/($files))\$" || true
   git diff --text --no-renames --output-indicator-new='>' "$range" -- "$state/.gitignore" "$state/.gitattributes" | grep -a '^>' |
-    grep -avE "^>(\*|journal\.jsonl merge=union|!/\.git(ignore|attributes)|!/[^/]+/(ssh/|pulumi/|pulumi/digests/|$files)?)\$" || true
+    grep -avE "^>(\*|(journal\.jsonl|signature\.json) merge=union|!/\.git(ignore|attributes)|!/[^/]+/(ssh/|pulumi/|pulumi/digests/|$files)?)\$" || true
 }
 
 # Updates the checkout to the branch's tip, with the state that earlier jobs could not push there.

@@ -30,7 +30,7 @@ import (
 // these are the control planes that have responded and that stay. They may be fewer than a majority.
 func (r *Run) lockRequest() session.LockRequest {
 	c := r.Model()
-	out, deleted := session.LockRequest{PauseAfter: r.Intent.PauseAfter, Purpose: r.Purpose()}, c.MachineToDelete()
+	out, deleted := session.LockRequest{PauseAfter: r.Intent.PauseAfter, Purpose: r.Purpose(), Content: r.checkoutContent()}, c.MachineToDelete()
 	untouched := c.Where(c.Inventory.Nodes(), func(s cluster.HostStatus) bool { return s.Scope == cluster.Untouched })
 	if out.PauseAfter == "" && r.Intent.Primary && len(c.AwaitingUpgrade(untouched)) > 0 {
 		out.PauseAfter = pending.PartialUpgrade

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -27,7 +28,11 @@ func (r *Run) guardOlderCheckout() {
 	if applied == nil {
 		return
 	}
-	lacks := fmt.Sprintf("this checkout lacks commit %.12s, which run %s applied", applied.Origin.Commit, applied.ID)
+	what := fmt.Sprintf("commit %.12s", applied.Origin.Commit)
+	if applied.Origin.Modified {
+		what = "the uncommitted changes to " + what
+	}
+	lacks := fmt.Sprintf("this checkout lacks %s, which %s applied in run %s", what, cmp.Or(applied.Origin.Actor, applied.Origin.User), applied.ID)
 	r.Note(remedy.Problemf("%s, so the plan may revert its changes", lacks).With(remedy.Do("update the checkout first")))
 	if deleted := r.deletions(); len(deleted) > 0 && r.Unattended && r.Intent.Deferral == nil {
 		r.Findings = append(r.Findings, finding.Finding{Check: finding.StaleState, Severity: finding.SeverityError,
@@ -36,19 +41,31 @@ func (r *Run) guardOlderCheckout() {
 	}
 }
 
-// lackedRun returns the run that last applied a commit, if the spec's Git checkout lacks that commit.
+// lackedRun returns the run that last applied a commit, if the spec's Git checkout has never had its content.
 func (r *Run) lackedRun() *state.Record {
-	if r.LacksCommit == nil || r.Origin().Commit == "" {
+	if r.Checkout == nil || r.Origin().Commit == "" {
 		return nil
 	}
 	runs, err := r.State.History(recentRuns)
 	if err != nil {
 		r.Log.Warn("read history", "error", err)
 	}
-	if last := pending.LastApplied(runs); last != nil && r.LacksCommit(last.Origin) {
+	if last := pending.LastApplied(runs); last != nil && r.Checkout.Lacks(*last, r.contentDigest) {
 		return last
 	}
 	return nil
+}
+
+func (r *Run) contentDigest(value string) string {
+	return keyedDigest(r.Model().Secrets, []string{"checkout", value})
+}
+
+// checkoutContent returns what the history records of the files that the run applies.
+func (r *Run) checkoutContent() state.Content {
+	if r.Checkout == nil || !r.Intent.Primary || r.Origin().Commit == "" {
+		return state.Content{}
+	}
+	return r.Checkout.Content(r.contentDigest)
 }
 
 // deletions names the hosts, cloud resources and API objects that the plan deletes.

@@ -125,7 +125,8 @@ func (r *Run) savedChanges(provisional bool) []SavedChange {
 		}
 	}
 	for s := range engine.Each(r.Planned) {
-		if !RenewsCertificate(s) && s.Verb != plan.Check { // The run plans again when the API responds.
+		// The run plans a check again when the API responds. The record of a trial is left by an interruption of the run itself.
+		if !RenewsCertificate(s) && s.Verb != plan.Check && s.Key.Name != resource.TrialRecord {
 			out = append(out, SavedChange{Host: s.Key.Host, Verb: s.Verb, Kind: string(s.Key.Kind), Name: s.Key.Name,
 				Digest: r.keyedDigest(reviewedContent(s.Want, provisional)), Before: r.overwritten(s, provisional), title: s.Describe()})
 		}

@@ -36,6 +36,7 @@ func (l *Locked) journalled(ctx context.Context, request LockRequest, do func(co
 	}
 	defer func() { _ = l.journal.Close() }()
 	l.journal.Rollout, l.journal.Purpose = state.Rollout{Resume: l.Resume.String(), PauseAfter: request.PauseAfter}, request.Purpose
+	l.journal.Content = request.Content
 	if err := l.journal.Begin(time.Now(), l.runID, l.Invocation); err != nil {
 		return err
 	}

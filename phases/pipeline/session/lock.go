@@ -19,6 +19,7 @@ type LockRequest struct {
 	Hosts      inventory.Inventory
 	Need       int           // see lock.Options
 	Purpose    state.Purpose // for the journal
+	Content    state.Content // likewise
 	PauseAfter string        // what the journal records as the pause of the run
 }
 

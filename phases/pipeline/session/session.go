@@ -64,8 +64,7 @@ type Session struct {
 	Resume     remedy.Command // see state.Rollout
 	Holder     state.Holder
 	Origin     func() state.Origin // may be nil
-	// LacksCommit reports whether the spec's checkout is known to lack a commit. It may be nil, and needs Origin.
-	LacksCommit func(applied state.Origin) bool
+	Checkout   Checkout            // may be nil, and needs Origin
 
 	Log    *slog.Logger
 	Filter *redact.Filter // knows the secrets of the spec; may be nil
@@ -109,4 +108,12 @@ func (s Session) RequireOwnEtcd() error {
 	}
 	return remedy.With(remedy.Refuse("this command does not support an external etcd, which other clusters might share"),
 		remedy.Do("ask the etcd administrator to use etcdctl or etcdutl"))
+}
+
+// Checkout is the Git checkout of a spec. digest hashes a value with a key of the cluster.
+type Checkout interface {
+	// Content returns the files as they are now, or the zero value if they cannot be compared later.
+	Content(digest func(string) string) state.Content
+	// Lacks reports whether the checkout is known never to have had what a run applied.
+	Lacks(applied state.Record, digest func(string) string) bool
 }

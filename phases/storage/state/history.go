@@ -23,6 +23,13 @@ type Origin struct {
 	SpecSHA256 string `json:"specSHA256,omitempty"`
 }
 
+// Content identifies the files that a run has applied. Its digests are keyed, because the files can hold secrets.
+type Content struct {
+	Key   string `json:"key"`   // identifies the key of the digests
+	Place string `json:"place"` // of the user, the machine and the spec's path
+	Files string `json:"files"` // of each file's Git object ID, separated by spaces
+}
+
 // Credential describes a client certificate that was handed out in a kubeconfig.
 type Credential struct {
 	User    string    `json:"user"`
@@ -55,7 +62,8 @@ type Record struct {
 	Ended       time.Time // zero if the run was killed or is still running
 	Result      string    // empty while Ended is zero
 	Error       string
-	Origin      Origin // zero for runs of earlier releases
+	Content     Content // zero outside Git, and for runs of earlier releases
+	Origin      Origin  // zero for runs of earlier releases
 	Purpose     Purpose
 	Credential  *Credential
 	Steps       []Entry
@@ -118,7 +126,7 @@ func (j *Journal) readNewest(prefix string, limit int, each func(Entry) bool) er
 // with adds an entry to a record, which may be nil.
 func (r *Record) with(e Entry) *Record {
 	if r == nil {
-		r = &Record{ID: e.Run, Command: e.Command, Started: e.Time, Purpose: e.Purpose}
+		r = &Record{ID: e.Run, Command: e.Command, Started: e.Time, Purpose: e.Purpose, Content: e.Content}
 	}
 	r.Origin, r.Credential = cmp.Or(e.Origin, r.Origin), cmp.Or(e.Credential, r.Credential)
 	switch {

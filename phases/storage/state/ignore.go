@@ -16,7 +16,7 @@ import (
 // cluster whose secrets are encrypted, the files that may be committed are taken in again.
 const ignoreName = ".gitignore"
 
-// attributesName has Git join the journals of runs that were committed side by side.
+// attributesName has Git join the journals and the signatures of runs that were committed side by side.
 const attributesName = ".gitattributes"
 
 // committed are the files that may be in Git when the secrets are encrypted, ofProvider what may of
@@ -38,7 +38,7 @@ func (d *Dir) ignore() error {
 	inGit := d.Sealed.on() && d.Shared == nil
 	err := d.tellGit(ignoreName, d.ignoreLines(inGit))
 	if err == nil && inGit {
-		err = d.tellGit(attributesName, []string{journalName + " merge=union"})
+		err = d.tellGit(attributesName, []string{journalName + " merge=union", signatureName + " merge=union"})
 	}
 	if err != nil {
 		return fmt.Errorf("cannot update .gitignore or .gitattributes for the state directory: %w", err)
@@ -53,7 +53,7 @@ func (d *Dir) tellGit(name string, want []string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	lines := strings.Split(strings.TrimSuffix(string(have), "\n"), "\n")
+	lines := strings.Split(strings.TrimSuffix(strings.ReplaceAll(string(have), "\r\n", "\n"), "\n"), "\n")
 	if len(have) == 0 {
 		lines = nil
 	}

@@ -38,6 +38,7 @@ type Entry struct {
 	Origin     Origin      `json:"origin,omitzero"`  // on the first entry of a run
 	Rollout    Rollout     `json:"rollout,omitzero"` // on the first entry of a run
 	Purpose    Purpose     `json:"intent,omitzero"`  // on the first entry of a run
+	Content    Content     `json:"content,omitzero"` // on the first entry of a run
 	Credential *Credential `json:"credential,omitempty"`
 	Signatures string      `json:"signatures,omitempty"` // of Rollout.Resume, in base64 and separated by spaces
 }
@@ -59,9 +60,10 @@ func (e Entry) ofRun() bool { return e.Phase == "" && e.Host == "" && e.Step == 
 type Journal struct {
 	// Origin is written with the first entry of a run.
 	Origin Origin
-	// Rollout and Purpose are written by Begin.
+	// Rollout, Purpose and Content are written by Begin.
 	Rollout Rollout
 	Purpose Purpose
+	Content Content
 
 	dir *Dir
 
@@ -84,7 +86,7 @@ func (d *Dir) Journal() (*Journal, error) {
 // Begin writes that a run starts; it is on disk when Begin returns, so that a run that was cut
 // off leaves a trace.
 func (j *Journal) Begin(at time.Time, run, command string) error {
-	return j.put(j.dir.withSignature(Entry{Time: at, Run: run, Command: command, Result: Started, Origin: j.Origin, Rollout: j.Rollout, Purpose: j.Purpose}), true)
+	return j.put(j.dir.withSignature(Entry{Time: at, Run: run, Command: command, Result: Started, Origin: j.Origin, Rollout: j.Rollout, Purpose: j.Purpose, Content: j.Content}), true)
 }
 
 // Step writes what a step came to.

@@ -79,7 +79,7 @@ func (d *Dir) misplaced() error {
 		if found, err := d.reopened().readJSON(movedName, &moved); err != nil || !found {
 			return err
 		}
-		return remedy.With(remedy.Refuse("the cluster state was moved from %v to %s", d, cmp.Or(moved.To, "a local state directory")),
+		return remedy.With(remedy.Refuse("the cluster state was moved from %v to %q", d, cmp.Or(moved.To, "a local state directory")),
 			remedy.Do("update spec.state to the new location").Then("if that cluster no longer exists, delete %s", d.where(movedName)))
 	}
 	if !found {

@@ -1,12 +1,14 @@
 package state
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"clusterctl/provision/remedy"
 )
@@ -47,14 +49,16 @@ type signedSet struct {
 	digests  map[string]string // of each covered file
 	manifest manifest          // zero unless its signature is valid, or this run has written it
 	problem  string            // why the files are not authentic; empty if they are
+	verbatim map[string]string // the digests with CRLF line endings, which an earlier release may have signed
 }
 
 // digestOf returns the digest of an existing file. An empty known_hosts accepts as few keys as a missing one.
+// All signed files are text, whose line endings Git may convert.
 func digestOf(name string, data []byte) string {
 	if name == knownHostsName && len(data) == 0 {
 		return missing
 	}
-	return versionOf(data)
+	return versionOf(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")))
 }
 
 // isEmpty reports whether there is nothing to authenticate. The host keys of a state that has yet to move here have their
@@ -100,10 +104,19 @@ func (d *Dir) authenticate() error {
 		d.signed = []*signedSet{state, hostKeys}
 	}
 	if problem := d.problem(); problem != "" && !d.AllowUnverified {
-		return remedy.With(remedy.Refuse("%s", problem), remedy.Do("if you have upgraded clusterctl, changed spec.state.ageRecipients or edited the state, review and sign it").Run("clusterctl", "state", "trust", "SPEC").
+		return remedy.With(remedy.Refuse("%s", problem), d.gitRepair().Then("if you have upgraded clusterctl, changed spec.state.ageRecipients or edited the state, review and sign it").Run("clusterctl", "state", "trust", "SPEC").
 			Then("otherwise check who has written the state, and restore a trusted copy"))
 	}
 	return nil
+}
+
+// gitRepair is the remedy for files that Git has separated from their valid signature.
+func (d *Dir) gitRepair() remedy.Steps {
+	if d.Shared != nil || !slices.ContainsFunc(d.signed, func(s *signedSet) bool { return s.problem != "" && s.manifest.Files != nil }) {
+		return nil
+	}
+	return remedy.Do("if you have stashed a part of the state, apply the stash").Run("git", "stash", "pop").
+		Then("if a commit lacks a new file of the state, add it in the checkout that made the commit").Run("git", "add", d.path)
 }
 
 // problem returns why the loaded state is not authentic, or "".
@@ -121,14 +134,14 @@ func (d *Dir) loadSigned(name string, covered []string) (*signedSet, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &signedSet{name: name, digests: map[string]string{}}
+	s := &signedSet{name: name, digests: map[string]string{}, verbatim: map[string]string{}}
 	for _, file := range covered {
 		data, found, err := d.fetch(file)
 		if err != nil {
 			return nil, err
 		}
 		if s.digests[file] = missing; found {
-			s.digests[file] = digestOf(file, data)
+			s.digests[file], s.verbatim[file] = digestOf(file, data), versionOf(data)
 		}
 	}
 	if s.manifest, s.problem = d.judge(s, text); s.isEmpty() {
@@ -140,24 +153,41 @@ func (d *Dir) loadSigned(name string, covered []string) (*signedSet, error) {
 	return s, err
 }
 
-// judge returns the manifest in text if it is valid, and why it does not vouch for the files of s.
+// judge returns a manifest in text that is valid, and why it does not vouch for the files of s. After a merge, text has
+// the manifests of both sides, and one that vouches for all files is enough.
 func (d *Dir) judge(s *signedSet, text []byte) (valid manifest, problem string) {
-	var m manifest
-	if json.Unmarshal(text, &m) != nil || len(m.Signatures) == 0 {
-		return manifest{}, s.name + " is missing or has no signature"
+	problem = s.name + " is missing or has no signature"
+	for manifests := json.NewDecoder(bytes.NewReader(text)); problem != ""; {
+		var m manifest
+		if manifests.Decode(&m) != nil || len(m.Signatures) == 0 {
+			break
+		}
+		valid, problem = d.judgeManifest(s, m)
 	}
+	return valid, problem
+}
+
+func (d *Dir) judgeManifest(s *signedSet, m manifest) (valid manifest, problem string) {
 	if message, err := statement(s.name, m.Cluster, m.Files); err != nil || !d.Sealed.verifies(message, m.Signatures) {
 		return manifest{}, s.name + " is not signed by a key in spec.state.ageRecipients"
 	}
 	if m.Cluster != d.cluster() {
 		return manifest{}, "it belongs to cluster " + m.Cluster
 	}
+	var differences []string
 	for _, name := range slices.Sorted(maps.Keys(s.digests)) {
-		if !slices.Contains(m.digests(name), s.digests[name]) {
-			return m, name + " was changed, added or deleted after the state was signed"
+		signed := m.digests(name)
+		switch verbatim, exists := s.verbatim[name]; {
+		case slices.Contains(signed, s.digests[name]), exists && slices.Contains(signed, verbatim):
+		case s.digests[name] == missing:
+			differences = append(differences, name+" is missing, but the signature lists it")
+		case slices.Equal(signed, []string{missing}):
+			differences = append(differences, name+" was added after the state was signed")
+		default:
+			differences = append(differences, name+" was changed after the state was signed")
 		}
 	}
-	return m, ""
+	return m, strings.Join(differences, ", and ")
 }
 
 // covering returns the sets that cover a file.
@@ -221,7 +251,7 @@ func (d *Dir) publish(s *signedSet, files map[string][]string) error {
 	if _, noKey := errors.AsType[*SealedError](err); err != nil && (!noKey || len(s.manifest.Signatures) > 0) {
 		return cannotSign(err)
 	}
-	text, err := json.MarshalIndent(next, "", "  ")
+	text, err := json.Marshal(next) // On one line, so that a union merge keeps each manifest whole.
 	if err != nil {
 		return err
 	}

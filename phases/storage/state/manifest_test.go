@@ -180,7 +180,7 @@ func TestKnownHostsAreSignedInEveryLocation(t *testing.T) {
 		check(t, d.SaveSecrets(newSecrets(t)), d.SaveKnownHosts([]byte("first\n")), d.SaveKnownHosts([]byte("second\n")), readError(d))
 		sealed, err := d.Pack()
 		check(t, err, os.WriteFile(d.file(knownHostsName), []byte("first\n"), 0o600))
-		wantError(t, readError(d), "ssh/known_hosts was changed, added or deleted after the state was signed")
+		wantError(t, readError(d), "ssh/known_hosts was changed after the state was signed")
 		check(t, os.Remove(d.file(sshSignatureName)))
 		wantError(t, readError(d), notAuthentic)
 

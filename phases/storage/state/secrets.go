@@ -97,7 +97,9 @@ func (d *Dir) cannotOpen(err error) error {
 		if _, kept, _ := d.read(sealedName + previousSuffix); kept {
 			err = remedy.With(err, remedy.Do("if the last change of recipients was a mistake, use the copy in %s (docs/guides/state.md)", d.PreviousKeys()))
 		}
-		return remedy.With(fmt.Errorf("cannot open %s: %w", d.where(sealedName), err), remedy.Do("set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n%s", bytes.TrimSpace(readers)))
+		return remedy.With(fmt.Errorf("cannot open %s: %w", d.where(sealedName), err),
+			remedy.Do("set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n%s", bytes.TrimSpace(readers)).
+				Then("to become a recipient, have one of them add your public key to spec.state.ageRecipients and run up"))
 	}
 	return damaged(d.where(sealedName), err)
 }

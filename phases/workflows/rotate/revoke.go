@@ -62,6 +62,7 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	}
 	if err == nil && leaked == leakedState {
 		s.Advise("certificates", remedy.Problemf("the leaked state gave access to more than clusterctl can replace").With(remedy.Do("change the credentials in your Secrets, in userData and in files on the hosts, such as those of registries, buckets, webhooks and an external etcd").
+			Then("if a person has left, remove their SSH login from the hosts and bastions").
 			Then("delete older backups and copies of the state").
 			Then("if an age key has leaked, replace its recipient and revoke again").
 			Then("replace any host that an intruder may have changed")))

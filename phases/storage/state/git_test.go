@@ -1,0 +1,68 @@
+package state
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func git(t *testing.T, dir string, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "git", append([]string{"-C", dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("git %v: %v: %s", args, err, out)
+	}
+}
+
+// committedState returns a repository with a signed state, and how two operators open a clone of it.
+func committedState(t *testing.T) (repository string, first, second func(clone string) *Dir) {
+	one, other := newAgeKey(t), newAgeKey(t)
+	both := []string{one.Recipient().String(), other.Recipient().String()}
+	first = func(clone string) *Dir { return runAs(Open(filepath.Join(clone, "c.yaml"), "dev"), as(t, both, one)) }
+	second = func(clone string) *Dir { return runAs(Open(filepath.Join(clone, "c.yaml"), "dev"), as(t, both, other)) }
+	repository = t.TempDir()
+	d := first(repository)
+	check(t, d.SaveSecrets(newSecrets(t)), d.SaveInventory(hostsNamed("cp-1")), d.SaveKnownHosts([]byte("key\n")))
+	git(t, repository, "init")
+	git(t, repository, "add", ".")
+	git(t, repository, "commit", "--message=state")
+	return repository, first, second
+}
+
+func TestSignatureSurvivesWindowsLineEndings(t *testing.T) {
+	repository, first, second := committedState(t)
+	clone := filepath.Join(t.TempDir(), "clone")
+	git(t, repository, "clone", "--config", "core.autocrlf=true", repository, clone)
+	if !strings.Contains(string(read(t, second(clone).file(inventoryName))), "\r\n") {
+		t.Fatal("Git has not converted the line endings")
+	}
+	check(t, readError(second(clone)), second(clone).SaveMade([]string{"cp-1"}))
+	git(t, clone, "add", ".")
+	git(t, clone, "commit", "--message=made")
+	git(t, repository, "pull", clone)
+	check(t, readError(first(repository)))
+}
+
+func TestSignatureSurvivesAMergeOfTwoFinishedRuns(t *testing.T) {
+	repository, first, second := committedState(t)
+	clone := filepath.Join(t.TempDir(), "clone")
+	git(t, repository, "clone", repository, clone)
+	for dir, d := range map[string]*Dir{repository: first(repository), clone: second(clone)} {
+		check(t, d.SaveReboot(Reboot{Request: "all"}), d.FinishReboot())
+		git(t, dir, "commit", "--all", "--allow-empty", "--message=rebooted")
+	}
+	git(t, repository, "pull", "--no-rebase", "--no-edit", clone)
+	check(t, readError(first(repository)), readError(second(repository)), first(repository).SaveMade([]string{"cp-1"}), readError(second(repository)))
+}
+
+func TestRefusalSaysHowAFileDiffers(t *testing.T) {
+	repository, first, _ := committedState(t)
+	check(t, first(repository).SaveReboot(Reboot{Request: "all"}))
+	git(t, repository, "stash")
+	wantError(t, readError(first(repository)), "reboot.json was added after the state was signed; if you have stashed a part of the state, apply the stash: git stash pop")
+	git(t, repository, "stash", "pop")
+	check(t, readError(first(repository)), os.Remove(first(repository).file(rebootName)))
+	wantError(t, readError(first(repository)), "reboot.json is missing")
+}
