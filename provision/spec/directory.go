@@ -67,6 +67,12 @@ const unusedBase = "it has no metadata.name, and no spec in the directory extend
 // brokenSpec decides only about files in which the parser finds no fields.
 var brokenSpec = regexp.MustCompile(`(?ims)^[^#\n]*apiVersion\W+clusterctl\\?/|\bextends["']?\s*:.*\bmetadata\b|\bmetadata\b.*\bextends["']?\s*:`)
 
+// IsOtherFile reports whether a file has content that does not even resemble a spec.
+func IsOtherFile(path string) bool {
+	isSpec, reason, err := classify(path)
+	return !isSpec && reason == "" && err == nil
+}
+
 // classify reports whether a file is meant to be a spec or a base. If it only resembles one, reason says why it is not.
 func classify(path string) (isSpec bool, reason string, err error) {
 	if CheckRegular(path) != nil {

@@ -32,6 +32,8 @@ func makeSpecOptional(cmd *cobra.Command, s Streams) {
 		switch dash := slices.Index(names, "[--"); {
 		case len(args) == 0:
 			return true
+		case len(args) == 1 && names[len(names)-1] == "FILE": // Both arguments are paths.
+			return spec.IsOtherFile(args[0])
 		case len(names) == 1, isPath(args[0]), dash > 0 && cmd.ArgsLenAtDash() >= dash:
 			return false
 		}

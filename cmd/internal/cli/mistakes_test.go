@@ -53,6 +53,11 @@ func TestSpecIsOptionalWhereItIsUnambiguous(t *testing.T) {
 		"down": "never use", "up --yes": "never use", "reboot cp-1 -y": "never use", "ssh cp-9 -- ls": `host "cp-9" not found in dev.yaml`,
 		"plan prod": "open prod", "reboot prod.yaml": "open prod.yaml", "kubectl prod -- get pods": "open prod", "replace prod cp-1": "open prod",
 	})
+	noError(t, os.WriteFile("shop.yaml", []byte("{apiVersion: v1, kind: Namespace, metadata: {name: shop}}"), 0o600))
+	expectPrinted(t, exitUsage, map[string]string{"etcd import dev.yaml": "missing FILE", "etcd import shop.yaml --yes": "never use"})
+	if _, _, stderr := runCLI(t, "etcd", "import", "shop.yaml"); !strings.Contains(stderr, "using dev.yaml") {
+		t.Errorf("etcd import does not use the only spec:\n%s", stderr)
+	}
 	expectPrinted(t, exitDone, map[string]string{"spec init Prod_EU.yaml": "review the file, then create the cluster: clusterctl up Prod_EU.yaml"})
 	expectPrinted(t, exitUsage, map[string]string{"status": "several specs (Prod_EU.yaml, dev.yaml)"})
 	t.Setenv(specVariable, "Prod_EU.yaml")

@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/backup"
 	"clusterctl/phases/backup/extract"
 	"clusterctl/phases/backup/replica"
+	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/model/command"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/pipeline/session"
@@ -125,14 +126,21 @@ func Import(ctx context.Context, s session.Session, path string) (int, error) {
 	}
 	return len(objects), s.Exclusively(ctx, session.LockRequest{Hosts: inv}, func(ctx context.Context, l *session.Locked) error {
 		return run.ConnectTo(ctx, l.Session, run.Intent{Command: command.Import}, inv, func(r *run.Run) (failed error) {
+			reported := map[kube.TerminatingError]bool{} // One namespace can affect many objects.
 			for _, u := range objects {
 				if err := s.Deadline.Check("the import of " + u.GetKind() + " " + u.GetName()); err != nil {
 					return cmp.Or(failed, err)
 				}
-				if err := r.Env.Kube.Import(ctx, u); err != nil {
-					failed = errors.Join(failed, fmt.Errorf("cannot import %s %s: %w", u.GetKind(), u.GetName(), err))
-				} else {
+				err := r.Env.Kube.Import(ctx, u)
+				switch terminating, ok := errors.AsType[*kube.TerminatingError](err); {
+				case err == nil:
 					l.Record("import", "", "import "+u.GetKind()+" "+u.GetName(), state.Done)
+				case !ok:
+					failed = errors.Join(failed, fmt.Errorf("cannot import %s %s: %w", u.GetKind(), u.GetName(), err))
+				case !reported[*terminating]:
+					reported[*terminating] = true
+					failed = errors.Join(failed, remedy.With(fmt.Errorf("the import is incomplete, because %w", err),
+						remedy.Do("when it is gone, import the file again").Run("clusterctl", "etcd", "import", s.Spec.Path, path)))
 				}
 				if ctx.Err() != nil || host.IsTransport(failed) {
 					break
