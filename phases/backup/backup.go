@@ -46,6 +46,11 @@ type Record struct {
 // one; the leader is asked last, since it has the most to do. An error together with a path says why the saved snapshot
 // would not restore.
 func Take(ctx context.Context, e *access.Clients, dir *state.Dir, to event.Sink) (path string, err error) {
+	return take(ctx, e, dir, "etcd-", to)
+}
+
+// take is Take for a file whose name starts with prefix.
+func take(ctx context.Context, e *access.Clients, dir *state.Dir, prefix string, to event.Sink) (path string, err error) {
 	began := time.Now()
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "backup", Text: "take and verify an etcd snapshot"})
 	defer func() {
@@ -53,7 +58,7 @@ func Take(ctx context.Context, e *access.Clients, dir *state.Dir, to event.Sink)
 	}()
 	var errs []error
 	for _, name := range sources(ctx, e, to) {
-		path, err := backUp(ctx, e, dir, name, began.UTC(), to)
+		path, err := backUp(ctx, e, dir, name, prefix, began.UTC(), to)
 		if path != "" {
 			return path, err
 		}
@@ -152,7 +157,7 @@ func served(ctx context.Context, e *access.Clients) string {
 	return v.GitVersion
 }
 
-func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string, now time.Time, to event.Sink) (string, error) {
+func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name, prefix string, now time.Time, to event.Sink) (string, error) {
 	if _, err := e.EtcdMember(ctx, name); err != nil {
 		return "", err
 	}
@@ -160,7 +165,7 @@ func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string,
 	if err != nil {
 		return "", err
 	}
-	b, err := dir.NewBackup("etcd-" + now.Format("20060102T150405Z") + ".db")
+	b, err := dir.NewBackup(prefix + now.Format("20060102T150405Z") + ".db")
 	if err != nil {
 		return "", err
 	}

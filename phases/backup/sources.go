@@ -228,11 +228,15 @@ func (s Store) localSource(of owner, now time.Time) (out []Source) {
 	if err = cmp.Or(err, firstUnreadable(all)); err != nil {
 		out = append(out, Source{Backup: retention.Backup{Name: "some backups on this machine"}, Unread: err})
 	}
-	for i, k := range rank(of.filter(all), of.history, now) {
+	ranked := rank(of.filter(all), of.history, now)
+	for _, k := range ranked {
 		if _, err := s.Verify(k, false); err == nil {
 			b := k.ranking()
 			b.Name = "a backup on this machine"
-			return append(out, Source{Backup: b, From: latestOr(i == 0, k.Path)})
+			if k.takenAfterUp() {
+				b.Name = `the snapshot from after "up" on this machine`
+			}
+			return append(out, Source{Backup: b, From: latestOr(k.Path == candidatesForLatest(ranked)[0].Path, k.Path)})
 		}
 	}
 	return out

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,6 +62,7 @@ func (s Store) Prune(keep time.Duration) error {
 	of.uid = secrets.ClusterUID()
 	now := time.Now()
 	kept, err := List(s.State)
+	kept = slices.DeleteFunc(kept, Kept.takenAfterUp) // The next runs delete these, so they must not displace another backup.
 	for _, old := range expired(kept, of, policy, now) {
 		err = errors.Join(err, s.State.RemoveBackup(old.Path))
 	}
@@ -156,7 +158,7 @@ func (s Store) newest(place string, rank func(owner) ([]Kept, error)) (string, e
 func (s Store) rankLocal(of owner) ([]Kept, error) {
 	all, err := List(s.State)
 	warnUnreadable(s.State, all)
-	return rank(of.filter(all), of.history, time.Now()), err
+	return candidatesForLatest(rank(of.filter(all), of.history, time.Now())), err
 }
 
 func (s Store) rankCopies(of owner) ([]Kept, error) {

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases/backup"
 	"clusterctl/phases/diagnostics/status"
 	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/report/finding"
@@ -54,12 +53,6 @@ func (s *session) status(ctx context.Context, watch bool, wait time.Duration) er
 		verdict = cmp.Or(verdict, troubleshoot.JudgeWatched(*watched, &seen))
 	}
 	shown := shownStatus(seen)
-	local, _ := backup.List(s.State) // "etcd backups" reports a list that cannot be read.
-	for _, k := range local {
-		if k.Record != nil && k.Record.Taken.After(shown.NewestBackup) {
-			shown.NewestBackup = k.Record.Taken.UTC()
-		}
-	}
 	if seen.Running || len(seen.Rotations) > 0 { // A rotation holds no lock between its stages.
 		err = s.Watch(ctx, func(run workflow.ActiveRun) bool {
 			shown.Running = &run
@@ -98,7 +91,8 @@ func shownStatus(s status.Status) view.Status {
 	if !s.Proven.At.IsZero() {
 		out.ProvenRestore = &view.ProvenRestore{Host: s.Proven.Host, At: s.Proven.At.UTC(), Seconds: int(s.Proven.Took.Seconds()), Keys: s.Proven.Keys}
 	}
-	out.OffSiteBackup, out.NewestBackup = s.OffSite.UTC(), s.OffSite.UTC()
+	out.OffSiteBackup = s.OffSite.UTC()
+	out.NewestBackup, out.NewestBackupLocation, out.BackupMissing = s.Backup.Taken.UTC(), s.Backup.Location, s.Backup.Missing
 	for _, f := range s.Warnings {
 		out.Warnings = append(out.Warnings, f.Problem())
 	}

@@ -13,7 +13,7 @@ func TestDepartingEtcdHostLeavesItsBackups(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		const all = "cp-1 cp-2 cp-3 w-1"
 		saved := func(pattern string) []string {
-			paths, _ := filepath.Glob(s.stateFile("backups/" + pattern))
+			paths, _ := filepath.Glob(s.stateFile("backups/etcd-" + pattern))
 			return paths
 		}
 		s.reach(all)

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"encoding/json"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -51,6 +52,7 @@ func TestLatestDoesNotDiscardANewerBackup(t *testing.T) {
 func TestLatestOffersAHostsBackupIfThisMachineHasNone(t *testing.T) {
 	scenario(t, func(_ *testing.T, s *site) {
 		s.reach("cp-1")
+		must(s.t, os.RemoveAll(s.stateFile("backups"))) // as in a colleague's clone
 		s.backUpNewerDataOnHost()
 		s.exits(3, "etcd restore --from latest --yes", "this machine has no snapshot of the cluster, but there is a backup on cp-1", "--from cp-1:latest")
 		s.exits(0, "etcd restore --from cp-1:latest --yes")
@@ -61,6 +63,7 @@ func TestLatestOffersAHostsBackupIfThisMachineHasNone(t *testing.T) {
 func TestBackupsListsAllSources(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach("cp-1 cp-2 cp-3")
+		must(t, os.RemoveAll(s.stateFile("backups")))
 		s.exits(0, "etcd backup")
 		s.backUpNewerDataOnHost()
 		s.Inflict(history.PowerOff, "cp-3")

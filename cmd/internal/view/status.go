@@ -49,6 +49,10 @@ type Status struct {
 	OffSiteBackup time.Time `json:"offSiteBackup,omitzero"`
 	// NewestBackup is when the newest backup in the bucket or the state was taken.
 	NewestBackup time.Time `json:"newestBackup,omitzero"`
+	// NewestBackupLocation is the bucket or the local directory that has that backup.
+	NewestBackupLocation string `json:"newestBackupLocation,omitempty"`
+	// BackupMissing is set if there is no bucket and no backup on this machine, so that only the etcd hosts are known to have any.
+	BackupMissing bool `json:"backupMissing,omitempty"`
 	// Warnings do not affect the exit code.
 	Warnings remedy.Problems `json:"warnings,omitempty"`
 	// Untested lists the tests that did not run. They do not affect the exit code.
@@ -101,6 +105,21 @@ func unattended(until time.Time) string {
 	return fmt.Sprintf("Certificates renew automatically until %s. Run \"up\" before then.\n", until.UTC().Format(time.DateOnly))
 }
 
+// backupLines says what is left if the etcd hosts are lost.
+func backupLines(s Status) string {
+	if s.BackupMissing {
+		return "No backup away from the etcd hosts is known. Run \"etcd backup\" to save one on this machine.\n"
+	}
+	var b strings.Builder
+	if s.NewestBackup.After(s.OffSiteBackup) {
+		fmt.Fprintf(&b, "Newest backup away from the etcd hosts: %s, on this machine in %s.\n", humanDate(s.NewestBackup, s.At), oneLine(s.NewestBackupLocation))
+	}
+	if !s.OffSiteBackup.IsZero() {
+		fmt.Fprintf(&b, "Newest off-site backup: %s, in the backup bucket.\n", humanDate(s.OffSiteBackup, s.At))
+	}
+	return b.String()
+}
+
 func (o Output) statusText(s Status) string {
 	paint := palette(o.Color)
 	var b strings.Builder
@@ -120,9 +139,7 @@ func (o Output) statusText(s Status) string {
 			b.WriteString(o.steps("  ", s.rotationAdvice(name)))
 		}
 	}
-	if !s.OffSiteBackup.IsZero() {
-		fmt.Fprintf(&b, "Newest off-site backup: %s.\n", humanDate(s.OffSiteBackup, s.At))
-	}
+	b.WriteString(backupLines(s))
 	for _, warning := range s.Warnings {
 		b.WriteString(o.problems(paint.yellow("warning:")+" ", warning))
 	}

@@ -63,8 +63,16 @@ type Status struct {
 	Warnings      []finding.Finding // do not affect the verdict
 	Untested      []Untested
 	OffSite       time.Time // when the newest backup in the bucket was taken; zero: none
+	Backup        Backup
 
 	unreachable error
+}
+
+// Backup is the newest backup that survives a loss of the etcd hosts.
+type Backup struct {
+	Taken    time.Time // zero if there is none
+	Location string    // the bucket or the local directory
+	Missing  bool      // clusterctl manages etcd, the spec has no bucket, and this machine has no backup
 }
 
 // Proof is the last successful restore test of a host.

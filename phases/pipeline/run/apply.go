@@ -287,6 +287,7 @@ func (r *Run) ApplyPhases(ctx context.Context, planned []engine.Planned) error {
 	}
 	if engine.Steps(planned) > 0 { // The steps start test pods too.
 		cleanup.Wait()
+		r.changed = true
 	}
 	err = engine.Apply(ctx, e, planned, r.Parallel, r.Screen, r.Lock.Record)
 	if left, only := err.(*engine.LeftError); only {

@@ -61,6 +61,8 @@ type Run struct {
 	later       *session.Impact // see Hooks.Later; may be nil
 	unreached   bool            // no host is reachable, so only the infrastructure is planned
 	fresh       bool            // the run creates the cluster
+	changed     bool            // the run has begun to apply steps
+	backedUp    bool            // the run has taken an etcd snapshot before its changes
 	repairs     bool            // a survey has found a part of the cluster down
 	spared      []string        // the removed hosts whose machines the run does not delete
 	omitted     []string        // see Result

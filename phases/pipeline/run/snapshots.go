@@ -51,6 +51,24 @@ func (r *Run) SaveBeforeChanges(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
+// SaveAfterChanges keeps a snapshot on this machine if the run has changed a cluster that has no backup bucket. It takes none
+// if the run has one from before its changes, which the operator may need to undo them. A failure is only a warning.
+func (r *Run) SaveAfterChanges(ctx context.Context) {
+	wanted := r.Copies == nil && r.Spec.BackupEvery() > 0 && !r.Env.Cluster.Inventory.ExternalEtcd
+	if !wanted || !r.changed || r.backedUp || !r.Intent.Whole() {
+		return
+	}
+	switch path, err := r.Backups().TakeAfterUp(ctx, r.Env.Clients, r.Screen); {
+	case path == "":
+		r.Screen.Advise("backup", remedy.Problemf("no etcd snapshot was saved on this machine: %s", remedy.Headline(err)).
+			With(remedy.Do("to try again").Run("clusterctl", "etcd", "backup", r.Spec.Path)))
+	case err != nil:
+		r.Screen.Warn("backup", "the snapshot "+path+" may not restore", err)
+	default:
+		r.Screen.Note("backup", "saved an etcd snapshot to "+path)
+	}
+}
+
 // departingMembers returns the etcd hosts that the run removes, demotes or replaces.
 func departingMembers(c *cluster.Model) []inventory.Host {
 	return slices.DeleteFunc(c.Before.Members(), func(before inventory.Host) bool {
@@ -74,6 +92,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 	case err != nil:
 		r.Screen.Warn("backup", "the snapshot may not restore", err)
 	}
+	r.backedUp = true
 	r.Screen.Note("backup", "saved an etcd snapshot to "+path)
 	if _, err := r.Backups().Keep(path, nil); err != nil && r.RequiresOffSite() && !r.State.Emergency {
 		return remedy.With(err, remedy.Do("to continue with only the local snapshot, add offsite-backup to spec.host.ignorePreflight"))

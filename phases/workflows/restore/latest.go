@@ -42,7 +42,7 @@ func chooseNewer(ctx context.Context, r *run.Run, sources backup.Sources, local 
 	if newer == "" {
 		return nil
 	}
-	problem := "--from latest selects the newest snapshot on this machine, but " + newer
+	problem := "--from latest selects " + local.Path + ", but " + newer
 	choice, err := choose(ctx, r.Session, problem, sources[0].String(), backup.Describe(local))
 	switch {
 	case errors.Is(err, session.ErrCannotAsk):

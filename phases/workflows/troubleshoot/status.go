@@ -49,6 +49,7 @@ func Status(ctx context.Context, s session.Session) (seen status.Status, err err
 	seen.Problems = append(<-second, seen.Problems...)
 	var offSite []finding.Finding
 	seen.OffSite, offSite = s.Backups().OffSite(ctx, r.Env.Clients, seen.At)
+	seen.Backup = newestBackup(s, seen.OffSite)
 	for _, f := range finding.Ignore(offSite, s.Spec.Spec.Host.IgnorePreflight) {
 		if f.Blocks() {
 			seen.Problems = append(seen.Problems, f)
@@ -58,6 +59,17 @@ func Status(ctx context.Context, s session.Session) (seen status.Status, err err
 	}
 	err = readLastRun(ctx, r, run.RestoreEvidence(ctx, s, run.Intent{}), &seen)
 	return seen, err
+}
+
+// newestBackup compares the backups on this machine with the newest one in the bucket, which was taken at offSite.
+func newestBackup(s session.Session, offSite time.Time) status.Backup {
+	switch local := s.Backups().NewestLocal(); {
+	case local.After(offSite):
+		return status.Backup{Taken: local, Location: s.State.BackupDir()}
+	case !offSite.IsZero():
+		return status.Backup{Taken: offSite, Location: s.Copies.String()}
+	}
+	return status.Backup{Missing: s.Copies == nil && s.Spec.Spec.Etcd.External == nil}
 }
 
 // readLastRun adds the unfinished operations and the result of the latest run to a status. evidence may be nil.

@@ -24,7 +24,7 @@ func Preview(ctx context.Context, s session.Session, intent run.Intent) (*run.Ru
 // Apply creates the cluster, or updates it to match the spec. The intent has the limits that the flags set.
 func Apply(ctx context.Context, s session.Session, intent run.Intent) (*run.Result, error) {
 	intent.Command, intent.Primary = command.Up, true
-	intent.Complete, intent.Verify = complete, verifyOffSiteBackup
+	intent.Complete, intent.Verify = complete, backUp
 	return run.Reconcile(ctx, s, intent)
 }
 
@@ -37,6 +37,12 @@ func complete(ctx context.Context, r *run.Run) (*run.Result, error) {
 		}
 	}
 	return result, err
+}
+
+// backUp leaves a backup away from the etcd hosts: on this machine, or in the bucket if the spec has one.
+func backUp(ctx context.Context, r *run.Run) error {
+	r.SaveAfterChanges(ctx)
+	return verifyOffSiteBackup(ctx, r)
 }
 
 // verifyOffSiteBackup puts the current keys in the backup bucket, and has a host upload a backup.
