@@ -127,7 +127,9 @@ func (db *database) runPods(connected map[string]*machine) {
 		return m != nil && (!podReady(p) || p.Status.ContainerStatuses[0].ContainerID != m.bootID)
 	}) {
 		if m := connected[p.Spec.NodeName]; p.DeletionTimestamp != nil {
-			db.remove("pods", p)
+			if !p.DeletionTimestamp.After(time.Now()) {
+				db.remove("pods", p)
+			}
 		} else if time.Since(p.CreationTimestamp.Time) >= 4*m.Tick && !m.podsFail {
 			started := *p
 			started.Status = corev1.PodStatus{

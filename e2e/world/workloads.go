@@ -6,6 +6,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -22,6 +23,9 @@ func (db *database) terminate(p *corev1.Pod) {
 	} else if p.DeletionTimestamp == nil {
 		ending := *p
 		ending.DeletionTimestamp = new(metav1.Now())
+		if grace := time.Duration(ptr.Deref(p.Spec.TerminationGracePeriodSeconds, 0)) * time.Second; grace > time.Hour { // Such a pod uses all of it.
+			ending.DeletionTimestamp = new(metav1.NewTime(time.Now().Add(grace)))
+		}
 		db.put("pods", &ending)
 	}
 }

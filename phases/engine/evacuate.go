@@ -58,7 +58,7 @@ func (e *Env) awaitDetach(ctx context.Context, node, phase string, to event.Sink
 func (e *Env) drainOptions(phase string) drain.Options {
 	policy := e.Cluster.Spec.Spec.UpgradePolicy
 	return drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: drain.Policy(policy.StuckBudget), WaitFor: policy.WaitForPods, Phase: phase,
-		Surge: drain.SurgeOf(e.Cluster.Spec)}
+		MaxGrace: e.Cluster.Spec.MaxGracePeriod(), Surge: drain.SurgeOf(e.Cluster.Spec)}
 }
 
 // The time that the scheduler gets to place a replacement pod. A node that was just uncordoned keeps its taint for a moment,

@@ -18,6 +18,7 @@ import (
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // Action names a part of the node procedure in the output and in the journal.
@@ -171,6 +172,12 @@ func (p *procedure) drain(ctx context.Context) error {
 	}
 	if o.Surge != nil {
 		o.Surge = p.surge(name)
+	}
+	o.Interrupt = func() error {
+		if err := p.Deadline.Check("the change of host " + name); err != nil {
+			return remedy.With(err, remedy.Do("to shorten the wait, set spec.upgradePolicy.maxGracePeriod"))
+		}
+		return nil
 	}
 	return p.report(Drain, func() error {
 		if p.Leaves {

@@ -90,6 +90,12 @@ func (c *Cluster) WorkloadTimeout() time.Duration {
 	return rolloutWait(c.Spec.UpgradePolicy.WorkloadTimeout)
 }
 
+// MaxGracePeriod is the longest grace period that a drain gives a pod. Zero is no limit.
+func (c *Cluster) MaxGracePeriod() time.Duration {
+	d, _ := time.ParseDuration(c.Spec.UpgradePolicy.MaxGracePeriod) // It is valid or empty.
+	return d
+}
+
 // Surges reports whether a drain starts replacement pods before it evicts.
 func (c *Cluster) Surges() bool {
 	return c.Spec.UpgradePolicy.Surge == nil || *c.Spec.UpgradePolicy.Surge
@@ -124,6 +130,7 @@ func (c *Cluster) PoolLimits() map[string]intstr.IntOrString {
 func (v *validator) checkRollouts() {
 	policy, path := v.c.Spec.UpgradePolicy, at("upgradePolicy")
 	v.checkRolloutWait(path.Child("workloadTimeout"), policy.WorkloadTimeout, 0)
+	v.checkRolloutWait(path.Child("maxGracePeriod"), policy.MaxGracePeriod, time.Second)
 	for i, p := range v.c.Spec.Workers {
 		if p.MaxUnavailable != "" && !maxUnavailable.MatchString(p.MaxUnavailable) {
 			v.add(at("workers").Index(i).Child("maxUnavailable"), fmt.Sprintf("must be a positive number or percentage, such as 2 or 10%%, got %q", p.MaxUnavailable), nil)

@@ -416,8 +416,10 @@ type HostSettings struct {
 type UpgradePolicy struct {
 	// Number or percentage of workers to restart at a time. At least one worker is restarted; in a pool with several workers, at least one stays available. Default 10%.
 	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$,default=10%"`
-	// Time limit for draining a node. A terminating pod always gets its full grace period. Default 5m.
+	// Time limit for draining a node. A terminating pod gets its grace period in addition. Default 5m.
 	DrainTimeout string `json:"drainTimeout,omitempty" jsonschema:"default=5m"`
+	// Longest termination grace period that a drain gives a pod. The kubelet kills the pod after it. Default: no limit.
+	MaxGracePeriod string `json:"maxGracePeriod,omitempty"`
 	// Action when a drain times out: stop the run, skip the node, or delete the pods regardless of PodDisruptionBudgets. Default stop.
 	StuckBudget string `json:"stuckBudget,omitempty" jsonschema:"enum=stop,enum=skip,enum=delete,default=stop"`
 	// How long the workloads of a node may take to become ready again before the next node is disrupted. 0s turns the wait off. Default 10m. At the limit, the run stops.

@@ -1,11 +1,13 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -15,6 +17,7 @@ import (
 	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
 
@@ -107,7 +110,9 @@ func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
 	defer cancel()
 	f := finding.Finding{Check: "workload-downtime", Severity: finding.SeverityWarning}
 	fate, evicting := fates(in)
-	forecast, err := disruption.Predict(ctx, in.Kube, disruption.Drains{Fate: fate, Groups: drainGroups(in, evicting), Nodes: schedulable(in), Surge: drain.SurgeOf(in.Cluster.Spec)})
+	s := in.Cluster.Spec
+	longGrace := cmp.Or(s.MaxGracePeriod(), max(usualGrace, s.DrainTimeout()))
+	forecast, err := disruption.Predict(ctx, in.Kube, disruption.Drains{Fate: fate, Groups: drainGroups(in, evicting), Nodes: schedulable(in), Surge: drain.SurgeOf(s), LongGrace: longGrace})
 	if err != nil {
 		f.Message = fmt.Sprintf("cannot check which workloads will be down: %v", err)
 		return []finding.Finding{f}
@@ -123,11 +128,26 @@ func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
 			}
 			f.Host = h.Name
 			f.Message, f.Remedy = describeHarm(harm, evicting[h.Name])
+			if harm == disruption.Lingers {
+				f.Message, f.Remedy = describeGrace(s, longGrace)
+			}
 			f.Message += ": " + workloadNames(forecast[h.Name][harm])
 			out = append(out, f)
 		}
 	}
 	return out
+}
+
+// usualGrace is the longest grace period that common databases and CI runners have by default.
+const usualGrace = time.Hour
+
+// describeGrace describes the workloads whose grace period is above a threshold.
+func describeGrace(s *spec.Cluster, threshold time.Duration) (string, remedy.Steps) {
+	if s.MaxGracePeriod() > 0 {
+		return fmt.Sprintf("the drain will shorten the grace period of these workloads to %s (spec.upgradePolicy.maxGracePeriod)", threshold), nil
+	}
+	return fmt.Sprintf("these workloads have a grace period of more than %s, and the drain may wait for all of it", threshold),
+		remedy.Do("to limit the wait, set spec.upgradePolicy.maxGracePeriod or pass --deadline")
 }
 
 func describeHarm(h disruption.Harm, drained bool) (string, remedy.Steps) {

@@ -17,7 +17,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/utils/ptr"
 
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
@@ -40,6 +39,10 @@ type Options struct {
 	Timeout time.Duration // for all pods to be gone
 	Stuck   Policy        // empty: Stop
 	Phase   string        // for events
+	// MaxGrace limits the grace period of each pod. Zero is no limit.
+	MaxGrace time.Duration
+	// Interrupt ends a wait for terminating pods that has outlasted Timeout, by returning an error. It may be nil.
+	Interrupt func() error
 	// WaitFor selects pods that may finish before the first eviction. Timeout starts after that.
 	WaitFor []spec.PodWait
 	// Only limits the drain to some pods. It may select DaemonSet pods. These would be recreated at once, so the drain only
@@ -133,16 +136,16 @@ func Node(ctx context.Context, api kubernetes.Interface, node string, o Options,
 
 func (d *drainer) evictAll(ctx context.Context) error {
 	d.holdEnds = time.Now().Add(min(longestHold, d.Timeout/2))
-	err := wait(ctx, d.node, d.Timeout, d.Phase, d.to, d.round)
+	err := d.wait(ctx, d.Timeout)
 	stuck, ok := errors.AsType[*StuckError](err)
 	switch {
 	case err == nil:
 		return nil
 	case ok && d.Stuck == Delete:
-		if err := remove(ctx, d.api, stuck.Pods); err != nil {
+		if err := d.remove(ctx, stuck.Pods); err != nil {
 			return err
 		}
-		return wait(ctx, d.node, afterDelete, d.Phase, d.to, d.round)
+		return d.wait(ctx, afterDelete)
 	}
 	return err
 }
@@ -176,18 +179,25 @@ func (d *drainer) settleInterrupted(ctx context.Context) {
 	}
 }
 
-// wait asks again until no pod is left or the time is over. Where all that are left shut down in order they have their own time:
-// nothing ends them sooner.
-func wait(ctx context.Context, node string, timeout time.Duration, phase string, to event.Sink, check func(context.Context) error) error {
+// wait repeats the round until no pod is left or the time is over. If all remaining pods are terminating, it continues
+// until their grace periods end or Options.Interrupt ends it.
+func (d *drainer) wait(ctx context.Context, timeout time.Duration) error {
+	condition := health.Condition{Name: "node drained", Host: d.node, Timeout: timeout, Every: every, Check: d.round}
 	for {
-		err := health.Wait(ctx, []health.Condition{{Name: "node drained", Host: node, Timeout: timeout, Every: every, Check: check}}, phase, to)
+		err := health.Wait(ctx, []health.Condition{condition}, d.Phase, d.to)
 		stuck, ok := errors.AsType[*StuckError](err)
 		if !ok {
 			return err
 		}
-		if timeout = time.Until(stuck.ends.Add(afterEnd)); timeout <= 0 {
+		left := time.Until(stuck.ends.Add(afterEnd))
+		if left <= 0 {
 			return err
 		}
+		if err := d.interrupted(stuck); err != nil {
+			return err
+		}
+		condition.Timeout = left
+		condition.GiveUp = func(context.Context) error { return d.interrupted(stuck) }
 	}
 }
 
@@ -248,31 +258,22 @@ func (d *drainer) stuck(pods []corev1.Pod, why []reason) error {
 	return stuck
 }
 
-// graceEnd returns when the grace period of an evicted pod is over. The pod may have been listed before its eviction.
-func (d *drainer) graceEnd(p *corev1.Pod) time.Time {
-	if p.DeletionTimestamp != nil {
-		return p.DeletionTimestamp.Time
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.graceEnds[idOf(p)].IsZero() {
-		seconds := ptr.Deref(p.Spec.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds)
-		d.graceEnds[idOf(p)] = time.Now().Add(time.Duration(seconds) * time.Second)
-	}
-	return d.graceEnds[idOf(p)]
-}
-
 const unowned = "the pod has no controller to recreate it"
 
-// evict asks for one pod and says why it is still there; empty when it is gone.
-func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why reason, err error) {
+// evict asks for one pod and says why it is still there; empty when it is gone. See Options.MaxGrace for maxGrace.
+func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod, maxGrace time.Duration) (why reason, err error) {
+	options := deleteOptions(&p, maxGrace)
 	switch {
+	case p.DeletionTimestamp != nil && exceeds(&p, maxGrace): // Another deletion shortens its grace period.
+		if err := kube.Deleted(api.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, options)); err != nil {
+			return reason{"is terminating, and its grace period cannot be shortened: " + err.Error(), Shutdown}, nil
+		}
+		return terminating(p), nil
 	case p.DeletionTimestamp != nil:
 		return terminating(p), nil
 	case kube.Standalone(&p):
 		return reason{unowned, Unowned}, nil
 	}
-	options := kube.Only(p.UID)
 	if kube.DaemonPod(&p) { // See Options.Only.
 		options.DryRun = []string{metav1.DryRunAll}
 	}
@@ -302,7 +303,7 @@ func refusal(ctx context.Context, api kubernetes.Interface, p corev1.Pod, err er
 		if failed != nil {
 			return reason{}, fmt.Errorf("cannot evict pod %s/%s: %w", p.Namespace, p.Name, err)
 		}
-		if over, _ := matching(p, budgets.Items); len(over) > 1 {
+		if len(matching(p, budgets.Items)) > 1 {
 			return reason{err.Error(), Overlapping}, nil
 		}
 	}
@@ -311,9 +312,16 @@ func refusal(ctx context.Context, api kubernetes.Interface, p corev1.Pod, err er
 
 // remove deletes pods without asking their budgets. Another pod of the same name, as a StatefulSet makes it
 // elsewhere, is not hit.
-func remove(ctx context.Context, api kubernetes.Interface, pods []Pod) error {
+func (d *drainer) remove(ctx context.Context, stuck []Pod) error {
+	pods, err := d.remaining(ctx)
+	if err != nil {
+		return err
+	}
 	for _, p := range pods {
-		if err := kube.Deleted(api.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, kube.Only(p.UID))); err != nil {
+		if !slices.ContainsFunc(stuck, func(s Pod) bool { return idOf(&p) == podID{s.Namespace, s.Name, s.UID} }) {
+			continue
+		}
+		if err := kube.Deleted(d.api.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, deleteOptions(&p, d.MaxGrace))); err != nil {
 			return fmt.Errorf("cannot delete pod %s/%s: %w", p.Namespace, p.Name, err)
 		}
 	}

@@ -37,7 +37,7 @@ func (s *Surge) Judge(p *corev1.Pod, budgets []policyv1.PodDisruptionBudget) (Ve
 
 // judge does not count the extra replicas that are already ready.
 func (s *Surge) judge(p *corev1.Pod, budgets []policyv1.PodDisruptionBudget, extra int32) (Verdict, string) {
-	over, _ := matching(*p, budgets) // The eviction reports an invalid budget.
+	over := matching(*p, budgets)
 	if i := slices.IndexFunc(over, vetoes); i >= 0 {
 		return ExtraVetoed, over[i].Name
 	}

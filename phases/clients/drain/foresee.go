@@ -27,10 +27,7 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 		if o.Awaits(&p) && kube.RunsToCompletion(&p) {
 			continue
 		}
-		why, err := keeps(p, budgets)
-		if err != nil {
-			return nil, err
-		}
+		why := keeps(p, budgets)
 		if why.text != "" && why.obstacle == Protected {
 			if surges, err := o.relieves(ctx, api, &p, budgets); err != nil {
 				return nil, err
@@ -39,7 +36,7 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 			}
 			why = o.explainLocalData(&p, budgets, why)
 		}
-		if over, _ := matching(p, budgets); why.text == "" && o.Stranded != "" && len(over) == 1 && ready(p) && !toleratesControlPlanes(p) { // keeps has reported any error.
+		if over := matching(p, budgets); why.text == "" && o.Stranded != "" && len(over) == 1 && ready(p) && !toleratesControlPlanes(p) {
 			name := p.Namespace + "/" + over[0].Name
 			if evicted[name]++; evicted[name] > over[0].Status.DisruptionsAllowed {
 				why = reason{fmt.Sprintf("PodDisruptionBudget %s needs a replacement for it, and %s", name, o.Stranded), Stranded}
@@ -65,22 +62,19 @@ func (o Options) explainLocalData(p *corev1.Pod, budgets []policyv1.PodDisruptio
 
 // keeps says why a pod can never be evicted; empty when it can (Kubernetes,
 // pkg/registry/core/pod/storage: EvictionREST.Create).
-func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (reason, error) {
+func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) reason {
 	switch {
 	case p.DeletionTimestamp != nil:
-		return reason{}, nil
+		return reason{}
 	case kube.Standalone(&p):
-		return reason{unowned, Unowned}, nil
+		return reason{unowned, Unowned}
 	case p.Status.Phase == corev1.PodPending: // budgets are not asked
-		return reason{}, nil
+		return reason{}
 	}
-	over, err := matching(p, budgets)
-	if err != nil {
-		return reason{}, err
-	}
+	over := matching(p, budgets)
 	if len(over) > 1 {
 		return reason{fmt.Sprintf("Kubernetes cannot evict a pod that matches more than one PodDisruptionBudget (%q and %q)",
-			p.Namespace+"/"+over[0].Name, p.Namespace+"/"+over[1].Name), Overlapping}, nil
+			p.Namespace+"/"+over[0].Name, p.Namespace+"/"+over[1].Name), Overlapping}
 	}
 	for _, b := range Tight(over) {
 		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {
@@ -88,32 +82,29 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (reason, error)
 			if kube.CustomResource(metav1.GetControllerOf(&p)) && kube.CustomResource(metav1.GetControllerOf(&over[0])) {
 				why.obstacle = Managed
 			}
-			return why, nil
+			return why
 		}
 	}
-	return reason{}, nil
+	return reason{}
 }
 
 func toleratesControlPlanes(p corev1.Pod) bool {
 	return slices.ContainsFunc(p.Spec.Tolerations, func(t corev1.Toleration) bool { return t.Key == "" || t.Key == "node-role.kubernetes.io/control-plane" })
 }
 
-// matching returns the budgets that select a pod.
-func matching(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) ([]policyv1.PodDisruptionBudget, error) {
+// matching returns the budgets that select a pod. As in an eviction, an invalid selector selects nothing.
+func matching(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) []policyv1.PodDisruptionBudget {
 	var over []policyv1.PodDisruptionBudget
 	for _, b := range budgets {
 		if b.Namespace != p.Namespace {
 			continue
 		}
 		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-		if err != nil {
-			return nil, fmt.Errorf("invalid selector in PodDisruptionBudget %s/%s: %w", b.Namespace, b.Name, err)
-		}
-		if selector.Matches(labels.Set(p.Labels)) {
+		if err == nil && selector.Matches(labels.Set(p.Labels)) {
 			over = append(over, b)
 		}
 	}
-	return over, nil
+	return over
 }
 
 func ready(p corev1.Pod) bool {

@@ -103,7 +103,7 @@ func (h *handover) evictDetached(ctx context.Context, d deployment, budgets []po
 		}
 		return nil
 	}
-	refusal, err := evict(ctx, h.api, *h.pod)
+	refusal, err := evict(ctx, h.api, *h.pod, h.MaxGrace)
 	switch {
 	case err != nil:
 		return err
@@ -124,7 +124,7 @@ func (h *handover) awaitReplacement(ctx context.Context, d deployment) error {
 		if kube.ToleratesCordon(last) { // The next one could be placed there too.
 			return h.fallBack(ctx, fmt.Sprintf("its replacement %s tolerates the cordon", last.Name))
 		}
-		_, err := evict(ctx, h.api, *last)
+		_, err := evict(ctx, h.api, *last, h.MaxGrace)
 		h.wait(ctx, starting, 0, fmt.Sprintf("its replacement %s was placed on the same node", last.Name))
 		return err
 	}

@@ -23,7 +23,7 @@ func (d *drainer) evictEach(ctx context.Context, pods []corev1.Pod, why []reason
 	for i, p := range pods {
 		if hasOperator(&p) == ofOperators {
 			g.Go(func() (err error) {
-				why[i], err = evict(ctx, d.api, p)
+				why[i], err = evict(ctx, d.api, p, d.MaxGrace)
 				return err
 			})
 		}

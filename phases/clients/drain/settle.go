@@ -61,7 +61,7 @@ func (s *Surge) settle(ctx context.Context, api kubernetes.Interface, p *corev1.
 		}
 	}
 	if d.complete() || !ready(*p) {
-		if refusal, err := evict(ctx, api, *p); err != nil || refusal.text == "" || refusal.obstacle == Shutdown {
+		if refusal, err := evict(ctx, api, *p, 0); err != nil || refusal.text == "" || refusal.obstacle == Shutdown {
 			return err
 		}
 	}

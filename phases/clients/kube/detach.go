@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 )
 
 // A detached pod has left its ReplicaSet, which therefore creates a replacement. The pod keeps its other labels, so its
@@ -38,6 +39,13 @@ func Standalone(p *corev1.Pod) bool { return metav1.GetControllerOfNoCopy(p) == 
 
 // DeploymentOf returns the name of a pod's Deployment, or "".
 func DeploymentOf(p *corev1.Pod) string {
+	if name := claimedDeployment(p); len(rest.IsValidPathSegmentName(name)) == 0 { // An owner reference can have any name.
+		return name
+	}
+	return ""
+}
+
+func claimedDeployment(p *corev1.Pod) string {
 	if owner := deploymentReference(p); owner != nil {
 		return owner.Name
 	}

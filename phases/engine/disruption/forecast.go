@@ -2,14 +2,13 @@ package disruption
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
@@ -45,6 +44,7 @@ const (
 	Reduced                 // the other nodes lack the capacity for some replicas
 	Interrupted             // a pod that runs to completion loses its progress
 	Delays                  // the drain waits for a pod to finish
+	Lingers                 // an evicted pod has a grace period above Drains.LongGrace
 	Returns                 // a pod tolerates the cordon, so its replacement may be placed on the same node
 	Satisfied               // an extra replica satisfies a PodDisruptionBudget, which takes the place of the workload
 )
@@ -67,6 +67,8 @@ type Drains struct {
 	Groups [][]string     // the nodes that are drained at the same time
 	Nodes  []*corev1.Node // that accept pods
 	Surge  *drain.Surge   // nil unless replacements start before the evictions
+	// LongGrace is the longest grace period that is not reported. Zero reports none.
+	LongGrace time.Duration
 }
 
 // Predict returns what a run does to the workloads.
@@ -93,6 +95,9 @@ func Predict(ctx context.Context, api kubernetes.Interface, run Drains) (Forecas
 			} else {
 				confined[w] = overlapFields(p)
 			}
+		}
+		if (f == Evicted || f == Awaited) && run.LongGrace > 0 && drain.GracePeriod(p) > run.LongGrace {
+			out.add(node, Lingers, w)
 		}
 		switch {
 		case f == Kept:
@@ -151,13 +156,10 @@ func (f Forecast) addJobs(ctx context.Context, api kubernetes.Interface, pods ma
 	harms := make([]Harm, len(jobs))
 	err := fanout.Each(ctx, parallel, jobs, func(i int, w Workload) error {
 		job, err := api.BatchV1().Jobs(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{})
-		if err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("cannot get %s: %w", w, err)
-		}
-		if err != nil || retries(job, pods[w]) {
+		if err != nil || retries(job, pods[w]) { // A pod can name a Job that cannot be read.
 			harms[i] = Interrupted
 		}
-		return nil
+		return ctx.Err()
 	})
 	for i, w := range jobs {
 		for _, p := range pods[w] {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,6 +16,7 @@ import (
 
 	"clusterctl/phases/clients/kube"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/timescale"
 )
 
 // Workload identifies the controller of pods that run until they are deleted.
@@ -90,17 +92,22 @@ const unlimited = 1 << 30
 // parallel is the number of concurrent requests for the workloads of a node.
 const parallel = 8
 
+// ownerTimeout keeps a workload whose conversion webhook or API hangs from using up the time of the others.
+const ownerTimeout = 10 * time.Second
+
 // readReplicas reads the scale and the pods of workloads. For a DaemonSet, only its pod on the given node counts. The
-// workloads of a namespace that have no selector share one list.
+// workloads of a namespace that have no selector share one list. So does a workload that cannot be read: only its pods count.
 func readReplicas(ctx context.Context, api *kube.Client, all []replicas, node string) error {
 	type query struct{ namespace, labels, fields string }
 	deleted := make([]bool, len(all))
-	err := fanout.Each(ctx, parallel, all, func(i int, r replicas) error {
-		err := all[i].readScale(ctx, api)
+	err := fanout.Each(ctx, parallel, all, func(i int, _ replicas) error {
+		limited, cancel := timescale.WithTimeout(ctx, ownerTimeout)
+		defer cancel()
+		err := all[i].readScale(limited, api)
 		if deleted[i] = apierrors.IsNotFound(err); err != nil && !deleted[i] {
-			return fmt.Errorf("cannot get %s: %w", r.Workload, err)
+			all[i].most, all[i].selector = unlimited, ""
 		}
-		return nil
+		return ctx.Err()
 	})
 	if err != nil {
 		return err
@@ -141,10 +148,11 @@ func readReplicas(ctx context.Context, api *kube.Client, all []replicas, node st
 func (r *replicas) readScale(ctx context.Context, api *kube.Client) error {
 	apps, get := api.AppsV1(), metav1.GetOptions{}
 	scaled := func(selector *metav1.LabelSelector, replicas *int32) error {
-		if r.most = int(ptr.Deref(replicas, 1)); selector != nil {
-			r.selector = metav1.FormatLabelSelector(selector)
+		parsed, err := metav1.LabelSelectorAsSelector(selector)
+		if err == nil {
+			r.most, r.selector = int(ptr.Deref(replicas, 1)), parsed.String()
 		}
-		return nil
+		return err
 	}
 	switch {
 	case r.is("Deployment"):

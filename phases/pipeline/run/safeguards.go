@@ -62,7 +62,7 @@ func isStricter(field, was, is string) bool {
 		return is == "stop" || was == "delete"
 	case name == "testImagePulls", name == "surge":
 		return is == "true"
-	case name == "surgeWithLocalData":
+	case name == "surgeWithLocalData", name == "maxGracePeriod":
 		return is == ""
 	case name == "waitForPods":
 		return was == ""

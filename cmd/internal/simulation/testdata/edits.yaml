@@ -11,7 +11,7 @@ withoutEffect:
 - reason: They say how clusterctl connects or logs in during a run.
   fields: ['(ssh|hosts|aws|gcp|vsphere)\.(port|keyPath|knownHostsPath|insecureHostKey|sudoPassword|useSSHConfig)', '(ssh|hosts)\.(user|bastion)', '(aws|vsphere)\.user', proxyCommand]
 - reason: They say how a run proceeds, or what it may do.
-  fields: ['upgradePolicy\.(maxUnavailable|drainTimeout|stuckBudget|workloadTimeout|surge|surgeWithLocalData|checks|hooks|testImagePulls|emulate)', 'waitForPods\.timeout', 'workers\.maxUnavailable', 'autoscaling\.maxAwake',
+  fields: ['upgradePolicy\.(maxUnavailable|drainTimeout|maxGracePeriod|stuckBudget|workloadTimeout|surge|surgeWithLocalData|checks|hooks|testImagePulls|emulate)', 'waitForPods\.timeout', 'workers\.maxUnavailable', 'autoscaling\.maxAwake',
     allowRemove, ignorePreflight, skipChecks, 'state\.unencrypted', peers, after, 'charts\.timeout', keyPropagationDelay, 'network\.(daemonSet|rollout)', 'manifests\.name', 'files\.validate', 'staticPods\.secret']
 - reason: They say where a run finds the state, the bundle or a chart. The content decides the plan.
   fields: ['state\.s3', backend, backendCAPath, 'spec\.bundle', 'charts?\.(caPath|credentials)']
@@ -270,6 +270,7 @@ samples:
   - upgradePolicy:
       maxUnavailable: 2 => 3
       drainTimeout: 1m => 2m
+      maxGracePeriod: 1m => 2m
       stuckBudget: skip => delete
       workloadTimeout: 1m => 2m
       surge: false => true
