@@ -77,6 +77,7 @@ func (c *command) readers() map[string]func() {
 		"contents":     func() { each(c.lines(), "%s\x00") },
 		"hash":         func() { c.checksums(c.args) },
 		"etcd-drill":   c.drill,
+		"date":         func() { c.printf("%d", time.Now().Add(-c.OperatorAhead).Unix()) },
 		"uname":        func() { c.printf("%s", c.arch) },
 		"gateway":      func() { c.printf("%s", c.address) },
 		"name-servers": func() { c.printf("nameserver %s", c.address) },

@@ -17,10 +17,11 @@ import (
 	"clusterctl/pki"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // OffSiteCheck is the name of the findings about the backup bucket.
-const OffSiteCheck = "offsite-backup"
+const OffSiteCheck = spec.OffSiteCheck
 
 // manualInterval is how often "etcd backup" is expected to run if hosts do not upload.
 const manualInterval = 24 * time.Hour

@@ -21,6 +21,7 @@ import (
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // Evacuate drains a node for good.
@@ -74,8 +75,11 @@ func (e *Env) surge(node string) *drain.Surge {
 	if e.Guard != nil {
 		s.Excludes = e.Guard.ExcludesOutage
 	}
-	if e.Guard.AwaitsWorkloads() {
+	if e.Guard.AwaitsWorkloads(node) {
 		s.Required = c.Spec.WorkloadTimeout()
+		s.Optional = func(deployment types.NamespacedName) bool {
+			return c.Spec.SkipsWait(spec.WorkloadsCheck, deployment.String())
+		}
 	}
 	switch {
 	case slices.ContainsFunc(c.Inventory.Hosts, func(h inventory.Host) bool { return c.OnStandby(h.Name) }):
@@ -243,7 +247,7 @@ func remedied(err error, policy, others string) error {
 	case stuck.Has(drain.Unreplaced):
 		return remedy.With(err, remedy.Do("fix the Deployment, or give it the strategy Recreate if it cannot run two pods").
 			Then("then run the same command again").
-			Then("to evict its pod anyway, add --skip-check workloads"))
+			Then("to evict its pod anyway, add --skip-check workloads:NAMESPACE/NAME"))
 	case stuck.Has(drain.Finalizer):
 		return remedy.With(err, remedy.Do("restore the controller that owns the finalizer, or remove the finalizer from the pod").Then("then run the same command again"))
 	case stuck.Has(drain.Shutdown):

@@ -216,7 +216,7 @@ func TestPreflightOfANewCluster(t *testing.T) {
 		"AWS quotas that just fit": {cloud: "aws", account: fakeAccount{limits: map[string]int{"L-1216C47A": 12, "L-0263D0A3": 4, "L-F678F1CE": 2}}},
 		"AWS permission and quotas": {cloud: "aws", account: fakeAccount{limits: awsLimits, denied: []string{"RunInstances"}}, problems: []string{
 			"the credentials do not allow ec2:RunInstances; grant the documented permissions; if a condition or another resource grants them, set skipChecks: [permissions]",
-			"(Elastic IPs) is 3 with 1 in use, but the plan needs 3 more; raise the quota, or reduce what the spec needs; to continue anyway, set skipChecks: [quotas]",
+			"(Elastic IPs) is 3 with 1 in use, but the plan needs 3 more; raise the quota, or reduce what the spec needs; to continue anyway, add --skip-check quotas",
 			"(vCPUs of On-Demand Standard instances) is 11 with 4 in use, but the plan needs 8 more", "(VPCs) is 1 with 1 in use",
 		}},
 		"AWS skipped": {cloud: "aws", settings: "skipChecks: [permissions, quotas]", account: fakeAccount{limits: awsLimits, denied: []string{"CreateVpc"}}},

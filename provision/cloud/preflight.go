@@ -80,7 +80,7 @@ func (p *Provider) explainPreview(ctx context.Context, k known, cause error) err
 func (p *Provider) checkAccount(ctx context.Context, k known, plan account.Plan) (account.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	report := account.Report{Skip: k.cluster.Spec.Spec.Provider.Cloud().SkipChecks, PlanOnly: p.opts.PlanOnly}
+	report := account.Report{Skip: k.cluster.Spec.SkippedAccountChecks(), PlanOnly: p.opts.PlanOnly}
 	client, err := k.kind.connect(ctx, k.cluster.Spec, p.getenv)
 	if err == nil {
 		err = account.Check(ctx, client, plan, &report)

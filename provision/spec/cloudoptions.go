@@ -235,7 +235,7 @@ func (v *validator) checkMachineOptions(path *field.Path, a CloudAccess) {
 
 func (v *validator) checkAccountChecks(path *field.Path, skipped []string) {
 	for i, name := range skipped {
-		v.checkCloudID(path.Index(i), name, "permissions|quotas", "permissions or quotas")
+		v.checkCloudID(path.Index(i), name, strings.Join(accountChecks, "|"), "permissions or quotas")
 	}
 }
 

@@ -58,7 +58,8 @@ func (c *Cluster) EtcdQuota() int64 {
 
 func (v *validator) checkPreflight() {
 	known := preflightNames()
-	for i, name := range v.c.Spec.Host.IgnorePreflight {
+	for i, value := range v.c.Spec.Host.IgnorePreflight {
+		name, target, limited := strings.Cut(value, targetSeparator)
 		if name == OwnerCheck {
 			v.add(at("host", "ignorePreflight").Index(i), "the \"identity\" check cannot be ignored: it prevents overwriting the keys on a host that belongs to another cluster", nil)
 			continue
@@ -66,6 +67,8 @@ func (v *validator) checkPreflight() {
 		if !slices.Contains(known, name) {
 			v.add(at("host", "ignorePreflight").Index(i), fmt.Sprintf("unknown preflight check %q", name),
 				suggestValue(name, known).Or(remedy.Do("use one of: %s", strings.Join(known, ", "))))
+		} else if limited && !isHostTarget(name, target) {
+			v.add(at("host", "ignorePreflight").Index(i), fmt.Sprintf("invalid target %q", target), targetAdvice(name))
 		}
 	}
 }

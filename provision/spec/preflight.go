@@ -2,7 +2,7 @@ package spec
 
 import "slices"
 
-// PreflightCheck is a check that spec.host.ignorePreflight can name, but for OwnerCheck: its findings are warnings then.
+// PreflightCheck is a check that --skip-check and spec.host.ignorePreflight can name, except for OwnerCheck.
 type PreflightCheck struct {
 	Name string
 	Doc  string // what holds when the check finds nothing
@@ -90,6 +90,7 @@ func PreflightChecks() []PreflightCheck {
 		{"network-policies", "existing NetworkPolicies are enforced"},
 		{"outside-names", "cluster DNS resolves external names"},
 		{"ownership", "the run replaces no unit, file or API object that belongs to someone else"},
+		{"kubeadm-admins", "no OIDC issuer can claim the group of administrators that an adopted cluster keeps from kubeadm"},
 		{"kubeadm-files", "no component uses a file that an adoption deletes or replaces"},
 		{"kubeadm-rollback", "the hosts have the images, files and certificates that a return to kubeadm needs"},
 		{"spec-files", "new hosts get the files that the components' settings name"},
@@ -101,6 +102,7 @@ func PreflightChecks() []PreflightCheck {
 		{"kubelet-args", "the kubelet's --max-pods fits in the node's pod CIDR, and its --eviction-hard sets memory and disk thresholds"},
 		{"load-balancer", "the load balancer addresses are in a subnet of the hosts"},
 		{"offsite-backup", "the backup bucket has a recent backup"},
+		{"provider-id", "no Node has the provider ID of another autoscaled host"},
 		{"registered-apis", "aggregated APIs are available"},
 		{"reserved", "the kubelets reserve CPU and memory for the system"},
 		{"rollout-checks", "the checks and hooks of spec.upgradePolicy are valid"},

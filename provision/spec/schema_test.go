@@ -35,11 +35,13 @@ func generateSchema(t *testing.T) []byte {
 	provider := s.Definitions["Provider"]
 	provider.MinProperties, provider.MaxProperties = &one, &one
 	ignore, _ := s.Definitions["HostSettings"].Properties.Get("ignorePreflight")
+	names := &generate.Schema{}
 	for _, c := range spec.PreflightChecks() {
 		if c.Name != spec.OwnerCheck {
-			ignore.Items.Enum = append(ignore.Items.Enum, c.Name)
+			names.Enum = append(names.Enum, c.Name)
 		}
 	}
+	ignore.Items.AnyOf = []*generate.Schema{names, {Pattern: "^[a-z_-]+:[-.a-z0-9]+$"}}
 	for _, def := range s.Definitions {
 		for p := def.Properties.Oldest(); p != nil; p = p.Next() {
 			// Load reads any scalar as text, so that v: 4 and flag: true need no quotes.

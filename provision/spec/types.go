@@ -27,6 +27,8 @@ type Cluster struct {
 	File string `json:"-"`
 	Path string `json:"-"`
 	Hash string `json:"-"`
+	// SkipFlags has the values of --skip-check; see Skips.
+	SkipFlags []string `json:"-"`
 	// HubbleRenewalPending is set for a run that must not yet give the Cilium preset that default.
 	HubbleRenewalPending bool `json:"-"`
 	// PresentSchedulable is the value of a running cluster; see PlanesSchedulable.
@@ -406,7 +408,7 @@ type HostSettings struct {
 	EtcdClients string `json:"etcdClients,omitempty" jsonschema:"enum=controlPlane,enum=cluster"`
 	// manage labels the cluster's files and confines pods on hosts with SELinux and a container policy; ignore does neither. Default manage, unless an older cluster has kept ignore.
 	SELinux string `json:"selinux,omitempty" jsonschema:"enum=manage,enum=ignore"`
-	// Names of preflight checks whose findings are warnings instead of errors.
+	// Preflight checks to skip in every run, as NAME or NAME:HOST. Their errors become warnings, and runs do not print their warnings.
 	IgnorePreflight []string `json:"ignorePreflight,omitempty"`
 
 	HostConfig `json:",inline"`

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"reflect"
+	"strings"
 
 	"clusterctl/provision/remedy"
 
@@ -169,7 +170,7 @@ func (v *validator) checkVSphere() {
 	v.checkVSphereAddresses(path.Child("addresses"), s.Addresses)
 	v.checkFirstBoot(path, s.CloudSettings)
 	for i, name := range s.SkipChecks {
-		v.checkCloudID(path.Child("skipChecks").Index(i), name, "guest-tools|datastore-space|privileges", "guest-tools, datastore-space or privileges")
+		v.checkCloudID(path.Child("skipChecks").Index(i), name, strings.Join(vSphereChecks, "|"), "guest-tools, datastore-space or privileges")
 	}
 	v.checkBackend(path.Child("backend"), s.Backend)
 	v.checkCloudController(path.Child("cloudController"), s.CloudController)

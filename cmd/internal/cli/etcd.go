@@ -246,6 +246,7 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
 	o.addAllowFlag(cmd)
+	o.addSkipCheckFlag(cmd)
 	o.addControls(cmd, &verify)
 	return cmd
 }

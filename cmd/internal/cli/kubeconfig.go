@@ -52,6 +52,7 @@ func newKubeconfigCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&login, "oidc", false, "print a kubeconfig that uses OIDC login")
 	cmd.Flags().StringVar(&issuer, "issuer", "", "`URL` of the OIDC issuer to use if the spec lists several; implies --oidc")
 	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "OIDC `scopes` to request in addition to openid, profile and email")
+	o.addSkipCheckFlag(cmd)
 	cmd.MarkFlagsMutuallyExclusive("oidc", "user")
 	cmd.MarkFlagsMutuallyExclusive("issuer", "user")
 	cmd.Flags().Var(&ttl, "ttl", "validity `duration` of the user certificate, such as 8h or 7d")

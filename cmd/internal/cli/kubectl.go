@@ -45,6 +45,7 @@ func newKubectlCommand(o *clusterOptions) *cobra.Command {
 	}
 	addBackupFlags(cmd, &source)
 	o.addBundleDirFlag(cmd)
+	o.addSkipCheckFlag(cmd)
 	return cmd
 }
 

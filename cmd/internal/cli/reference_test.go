@@ -159,8 +159,9 @@ func schemaType(s *jsonschema.Schema) (kind, definition string) {
 
 func checksReference(_ *testing.T, p *referencePage) {
 	p.paragraphs("# Checks", "## Preflight check names",
-		"Findings show these names. To turn a check's errors into warnings, list it in `spec.host.ignorePreflight`.\n"+
-			"The "+inlineCode(spec.OwnerCheck)+" check cannot be ignored.")
+		"Findings show these names. Skip a check for one run with `--skip-check NAME`, or for all runs in `spec.host.ignorePreflight`. `NAME:HOST` skips it for one host.\n"+
+			"The errors of a skipped check become warnings. Its warnings are accepted: runs do not print them, but `doctor` and JSON results do.\n"+
+			"The "+inlineCode(spec.OwnerCheck)+" check cannot be skipped. The flag also takes the names of [rollout checks](../guides/rollouts.md#checks) and of a cloud's `skipChecks`.")
 	p.table("Name", "Requirement")
 	for _, c := range spec.PreflightChecks() {
 		p.row(inlineCode(c.Name), c.Doc)

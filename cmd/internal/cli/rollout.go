@@ -28,7 +28,7 @@ func (o *clusterOptions) addRolloutFlags(cmd *cobra.Command, readOnly ...*bool) 
 
 func (o *clusterOptions) addSkipCheckFlag(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&o.skipChecks, "skip-check", nil,
-		"do not wait for the check with this `name` in spec.upgradePolicy.checks; \"workloads\" skips the wait for workloads; can be repeated")
+		"skip the check with this `name` in this run; also NAME:HOST or workloads:NAMESPACE/NAME; can be repeated")
 }
 
 func (o *clusterOptions) addAllowFlag(cmd *cobra.Command) {

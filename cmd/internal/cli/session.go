@@ -131,7 +131,10 @@ func (o *clusterOptions) on(path string, do func(*session) error) error {
 // session begins the work on a cluster of a spec that was read.
 func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	o.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
-	c.Hash = redact.SpecHash(c)
+	c.Hash, c.SkipFlags = redact.SpecHash(c), o.skipChecks
+	if err := c.ValidateSkipFlags(); err != nil {
+		return nil, err
+	}
 	addPresetWarnings(c)
 	timescale.Raise(o.ctx, c.Spec.Host.TimeoutScale)
 	dir, err := o.openState(o.ctx, c)
@@ -147,7 +150,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	s := &session{clusterOptions: o, Session: workflow.Session{
 		Spec: c, State: dir, Login: o.near(c, openAsSpecified(c, dir, fleet.Open)), LastDrop: fleet.LastDrop, Operator: o, Notice: o.notice, Holder: holder(), Invocation: o.invocation,
 		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: fleet.DialContext, Getenv: os.Getenv,
-		SkipChecks: o.skipChecks, Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel, Deadline: o.deadline.Deadline,
+		Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel, Deadline: o.deadline.Deadline,
 		Allow: o.allow, Approval: new(workflow.Approval), DryRun: o.dryRun, Report: o.outcome.report,
 		Checkout: specCheckout{o.ctx, c},
 		Origin:   sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
@@ -260,7 +263,8 @@ func (o *clusterOptions) ShowPlan(p workflow.Plan) error {
 // ShowFindings writes findings to standard error.
 func (o *clusterOptions) ShowFindings(found []finding.Finding) error {
 	o.blocking = slices.DeleteFunc(slices.Clone(found), func(f finding.Finding) bool { return !f.Blocks() })
-	if o.outcome.report.Found(found...); len(found) == 0 {
+	o.outcome.report.Found(found...)
+	if found = finding.WithoutAccepted(found); len(found) == 0 {
 		return nil
 	}
 	if o.format == view.JSON {

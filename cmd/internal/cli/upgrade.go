@@ -98,6 +98,7 @@ func newUpgradePlanCommand(o *clusterOptions, f *upgradeFlags) *cobra.Command {
 	}
 	o.addClustersFlag(cmd)
 	o.addFlags(cmd, view.Markdown)
+	o.addSkipCheckFlag(cmd)
 	f.add(cmd)
 	cmd.Flags().BoolVar(&rehearse, "rehearse", false, "test the target version on an isolated copy of the cluster's data")
 	return cmd

@@ -130,7 +130,7 @@ func TestOnlyAnOrdinaryUpStopsForANewDefault(t *testing.T) {
 			}
 		}
 		s.Pass(10 * time.Second)
-		const stop = "add image-names to spec.host.ignorePreflight"
+		const stop = "add --skip-check image-names"
 		changes := s.record(`write|start|remove`)
 		if s.exits(1, "up --yes", stop); len(*changes) > 0 {
 			t.Errorf("the stopped run has made changes: %q", *changes)
@@ -151,8 +151,7 @@ func TestOnlyAnOrdinaryUpStopsForANewDefault(t *testing.T) {
 		s.Pass(2 * time.Minute)
 
 		s.exits(1, "up --yes", stop)
-		s.edit("addons: {", "host: {ignorePreflight: [image-names]}, addons: {")
-		s.exits(0, "up --yes", "new default: bundled images are named")
+		s.exits(0, "up --yes --skip-check image-names", "new default: bundled images are named")
 		if s.exits(0, "plan --detailed-exitcode"); strings.Contains(s.Read("w-2", runtimeConfig), upstreamPause) {
 			t.Error("the nodes keep upstream's image names")
 		}

@@ -57,13 +57,11 @@ func TestUpgradeAndRotationFailWithTheirUpload(t *testing.T) {
 		s.version = versions[1]
 		s.layOut("cp-1")
 		changes := s.record("etcd|kube")
-		s.exits(1, "upgrade --yes", "cannot copy the snapshot", "to continue with only the local snapshot, add offsite-backup to spec.host.ignorePreflight")
+		s.exits(1, "upgrade --yes", "cannot copy the snapshot", "to continue with only the local snapshot, add --skip-check offsite-backup")
 		if len(*changes) > 0 {
 			t.Errorf("changes on hosts: %q", *changes)
 		}
-		s.more += "host: {ignorePreflight: [offsite-backup]},"
-		s.layOut("cp-1")
-		s.exits(0, "upgrade --yes", "the snapshot was saved only locally")
+		s.exits(0, "upgrade --yes --skip-check offsite-backup", "the snapshot was saved only locally")
 	})
 }
 

@@ -63,7 +63,6 @@ type Input struct {
 	Changes     bool     // the plan is not empty
 	Unattended  bool     // --yes confirms the plan
 	AllowRemove []string // hosts named with --allow-remove
-	SkipChecks  []string // the values of --skip-check
 
 	Rebooted []string // the hosts of a rolling reboot
 	Drained  []string // those of them that it drains
@@ -137,7 +136,7 @@ func Doctor(ctx context.Context, _ Operation, in Input) ([]finding.Finding, erro
 			found[i].Severity = finding.SeverityError
 		}
 	}
-	return finding.Ignore(found, in.Cluster.Spec.Spec.Host.IgnorePreflight), err
+	return finding.Override(found, in.Cluster.Spec.Skips), err
 }
 
 // Selected runs the checks that a function selects, starting with those of the workflow.
@@ -156,7 +155,7 @@ func Selected(ctx context.Context, in Input, selected func(Check) bool) ([]findi
 			out = append(out, f)
 		}
 	}
-	return finding.Ignore(out, in.Cluster.Spec.Spec.Host.IgnorePreflight), nil
+	return finding.Override(out, in.Cluster.Spec.Skips), nil
 }
 
 // OnNodes runs a check on each reachable node in the run's scope.

@@ -121,5 +121,5 @@ func imageUsers(ctx context.Context, in Input) ([]finding.Finding, error) {
 	slices.Sort(users)
 	return []finding.Finding{{Check: "image-names", Severity: finding.SeverityError,
 		Message: "a new default needs your choice: nodes would have to pull the images of these pods, which the bundle provides today: " + strings.Join(users, ", "),
-		Remedy:  remedy.Do("if the nodes can pull these images, add image-names to spec.host.ignorePreflight").Then("otherwise, first add them to a mirror in spec.registries")}}, nil
+		Remedy:  remedy.Do("if the nodes can pull these images, add --skip-check image-names").Then("otherwise, first add them to a mirror in spec.registries")}}, nil
 }

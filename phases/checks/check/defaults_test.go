@@ -102,7 +102,7 @@ func TestNewImageNamesNeedAChoiceIfAWorkloadUsesABundledImage(t *testing.T) {
 	bundled.Labels = map[string]string{"pod-template-hash": "1"}
 	requireResults(t, newDefaults, gettingDefaults(c, bundled, pod("shop", "idle", release.PauseImage), pod("shop", "web", "nginx")))
 	requireResults(t, newDefaults, gettingDefaults(c, bundled, pod("shop", "dns", dns)),
-		"error: today: shop/dns ("+dns+"); if the nodes can pull these images, add image-names to spec.host.ignorePreflight; otherwise, first add them to a mirror in spec.registries")
+		"error: today: shop/dns ("+dns+"); if the nodes can pull these images, add --skip-check image-names; otherwise, first add them to a mirror in spec.registries")
 }
 
 func TestDoctorNamesPendingDefaultsAndKeptSELinux(t *testing.T) {

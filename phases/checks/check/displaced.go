@@ -77,7 +77,8 @@ func strandedPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 	f := finding.Finding{Check: "displaced-pods", Severity: finding.SeverityError,
 		Message: "the new taints evict pods of these workloads, and no other node matches their tolerations, node selectors and volumes: " + workloadNames(stranded),
 		Remedy:  remedy.Do("give the pods a toleration first, or add nodes that accept them").Then("to evict them anyway, add --skip-check workloads")}
-	if slices.Contains(in.SkipChecks, spec.WorkloadsCheck) || in.Cluster.Spec.WorkloadTimeout() == 0 {
+	awaited := func(w disruption.Workload) bool { return !in.Cluster.Spec.SkipsWait(spec.WorkloadsCheck, w.Target()) }
+	if !slices.ContainsFunc(stranded, awaited) || in.Cluster.Spec.WorkloadTimeout() == 0 {
 		f.Severity, f.Remedy = finding.SeverityWarning, nil
 	}
 	return []finding.Finding{f}, nil

@@ -86,7 +86,7 @@ func TestTaintsThatStrandPodsAreRefused(t *testing.T) {
 		"a DaemonSet's pod": {pod: podOnWorker("apps/v1", "DaemonSet", "db"), nodes: pool},
 	} {
 		in := twoWorkers(t, tt.nodes, tt.pod, claim, volume)
-		in.SkipChecks = tt.skip
+		in.Cluster.Spec.SkipFlags = tt.skip
 		found, err := strandedPods(t.Context(), in)
 		if err != nil || (len(found) > 0) != (tt.want != "") {
 			t.Fatalf("%s: findings %v, error %v", name, found, err)

@@ -18,9 +18,6 @@ import (
 // kubeadmAdmins is a group of administrators, and its binding, which an adoption keeps.
 const kubeadmAdmins = "kubeadm:cluster-admins"
 
-// kubeadmAdminsCheck only warns, so spec.host.ignorePreflight does not list it.
-const kubeadmAdminsCheck = "kubeadm-admins"
-
 // issuersOfKubeadmAdmins returns the issuers whose tokens may name kubeadm's administrators as a group, if its binding exists.
 func issuersOfKubeadmAdmins(ctx context.Context, in Input) (urls []string) {
 	for _, j := range in.Cluster.Spec.Spec.Authentication.JWT {
@@ -48,7 +45,7 @@ func claimableAdmins(ctx context.Context, in Input) []finding.Finding {
 	if len(urls) == 0 {
 		return nil
 	}
-	return []finding.Finding{{Check: kubeadmAdminsCheck, Severity: finding.SeverityWarning,
+	return []finding.Finding{{Check: "kubeadm-admins", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("a token of %s may be able to claim the group %s, which has a ClusterRoleBinding from kubeadm", strings.Join(urls, " or "), kubeadmAdmins),
 		Remedy:  remedy.Do("add the expression user.groups.all(g, !g.startsWith('kubeadm:')) to the issuer's userValidationRules, or delete the binding if no kubeconfig needs it")}}
 }

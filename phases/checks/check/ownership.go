@@ -23,7 +23,7 @@ import (
 // Ownership is the check that protects what has one of clusterctl's names, but belongs to someone else.
 const Ownership = "ownership"
 
-var replaceAnyway = remedy.Do("to let clusterctl replace it, add \"ownership\" to spec.host.ignorePreflight")
+var replaceAnyway = remedy.Do("to let clusterctl replace it, add --skip-check ownership")
 
 func ownership(ctx context.Context, in Input) ([]finding.Finding, error) {
 	objects, err := foreignObjects(ctx, in)

@@ -13,7 +13,7 @@ import (
 )
 
 func TestOwnershipOfUnitsAndFiles(t *testing.T) {
-	const timer, anyway = "/etc/systemd/system/etcd-backup.timer", "to let clusterctl replace it, add \"ownership\" to spec.host.ignorePreflight"
+	const timer, anyway = "/etc/systemd/system/etcd-backup.timer", "to let clusterctl replace it, add --skip-check ownership"
 	for name, tc := range map[string]struct {
 		path, want string
 		recorded   []string

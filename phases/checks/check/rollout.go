@@ -83,7 +83,7 @@ func rolloutChecks(ctx context.Context, in Input) []finding.Finding {
 	for i, c := range s.Spec.UpgradePolicy.Checks {
 		skip := remedy.Do("correct the check").Then("to continue without it, add --skip-check %s", c.Name)
 		switch {
-		case slices.Contains(in.SkipChecks, c.Name):
+		case s.SkipsWait(c.Name, ""):
 		case c.Objects == nil:
 			if err := findProgram(s, c.Command[0]); err != nil {
 				add(disruptsNodes(in), fmt.Sprintf("%s.command: %v", checkPath(i), err), skip)

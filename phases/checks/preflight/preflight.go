@@ -71,8 +71,8 @@ type Check struct {
 const ignoreField = "spec.host.ignorePreflight"
 
 // Run runs every check on every host. Findings are in the order of the inventory's hosts, after
-// those of the cluster as a whole, and for one host in the order of Checks. Findings of the checks
-// that spec.host.ignorePreflight names are warnings.
+// those of the cluster as a whole, and for one host in the order of Checks. Findings of skipped
+// checks are warnings.
 func Run(in Input) []Finding {
 	var out []Finding
 	for _, c := range Checks() {
@@ -81,7 +81,7 @@ func Run(in Input) []Finding {
 			out = append(out, f)
 		}
 	}
-	out = finding.Ignore(withoutConsequences(out), in.Spec.Spec.Host.IgnorePreflight)
+	out = finding.Override(withoutConsequences(out), in.Spec.Skips)
 	place := map[string]int{}
 	for i, h := range in.Inventory.Hosts {
 		place[h.Name] = i + 1

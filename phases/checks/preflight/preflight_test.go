@@ -172,7 +172,7 @@ func TestEveryFindingCanBeIgnoredByItsName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, list, _ := strings.Cut(string(text), "unless `host.ignorePreflight` names the check")
+	_, list, _ := strings.Cut(string(text), "unless you [skip the check]")
 	list, _, _ = strings.Cut(list, "\n## ")
 	named := regexp.MustCompile("(?m)^- `([a-z-]+)`:").FindAllStringSubmatch(list, -1)
 	if len(named) == 0 {

@@ -78,6 +78,8 @@ func (h *handover) advance(ctx context.Context, budgets []policyv1.PodDisruption
 		return h.abandon(ctx)
 	case h.serves && (d.Spec.MinReadySeconds == 0 || d.available(*newest(d.pods))): // A budget counts a pod as soon as it is ready.
 		return h.evictDetached(ctx, d, budgets)
+	case h.Surge.Optional != nil && h.Surge.Optional(h.NamespacedName) && time.Since(h.began) >= timescale.Of(ctx, h.patience(optionalSurge)):
+		return h.fallBack(ctx, "its replacement is not ready")
 	}
 	return h.awaitReplacement(ctx, d)
 }

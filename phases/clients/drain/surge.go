@@ -26,6 +26,8 @@ type Surge struct {
 	// Required is how long the replacements may take before the drain fails. If it is zero, the drain waits for at most a
 	// minute, and then evicts the pods anyway.
 	Required time.Duration
+	// Optional selects the Deployments that are treated as if Required were zero. It may be nil.
+	Optional func(deployment types.NamespacedName) bool
 	// Scheduling is how long a replacement may be unschedulable before the drain evicts its predecessor anyway.
 	Scheduling time.Duration
 	// LocalData lets an extra replica satisfy the budget of a pod that has data on its node.
@@ -55,7 +57,7 @@ func (d *drainer) surge(ctx context.Context) error {
 	if d.Surge == nil {
 		return nil
 	}
-	s := &surger{drainer: d, handovers: map[types.NamespacedName]*handover{}, overlaps: map[string]Overlap{}}
+	s := &surger{drainer: d, began: time.Now(), handovers: map[types.NamespacedName]*handover{}, overlaps: map[string]Overlap{}}
 	timeout := d.Surge.Required
 	if timeout == 0 {
 		timeout = optionalSurge
@@ -83,6 +85,7 @@ func (d *drainer) warn(text string, err error) {
 // surger is the first stage of a drain. It keeps no progress: the detached pods in the cluster say where to continue.
 type surger struct {
 	*drainer
+	began     time.Time
 	handovers map[types.NamespacedName]*handover // by Deployment
 	open      []*handover                        // of the latest round
 

@@ -10,6 +10,7 @@ import (
 	"clusterctl/phases/model/pending"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // Step is one action of a repair.
@@ -141,10 +142,11 @@ func (in Input) stepsOf(f finding.Finding) (out []step) {
 	for _, o := range in.Unfinished {
 		switch rule := pending.RuleFor(o.Kind, command.OfRepair(r.Kind)); {
 		case rule == pending.Refuse:
-			if o.Kind == pending.PausedUpgrade {
-				out = append(out, step{edits: true, Repair: remedy.Repair{Action: remedy.Do("add %q to spec.host.ignorePreflight until the upgrade has finished", f.Check)}})
+			finish := *o.Repair(remedy.Do("%s, which blocks a later step", o.Message))
+			if o.Kind == pending.PausedUpgrade && spec.IsSkippable(f.Check) {
+				finish.Flags = append(finish.Flags, remedy.Command{"--skip-check", f.Check})
 			}
-			out = append(out, step{Repair: *o.Repair(remedy.Do("%s, which blocks a later step", o.Message)), rank: r.Kind})
+			out = append(out, step{Repair: finish, rank: r.Kind})
 		case o.Kind == pending.PausedUpgrade && command.OfRepair(r.Kind) == command.Up && !slices.Equal(r.Line(), o.Resume):
 			r.Action = remedy.Do("%s, which also continues the paused upgrade", r.Action)
 		}

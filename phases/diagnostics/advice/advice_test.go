@@ -50,7 +50,7 @@ func TestNextStepsAreOrderedAndMerged(t *testing.T) {
 			[]string{"apply, which also continues the paused upgrade|clusterctl up s"}},
 		"CA rotation during a pause": {Input{Findings: []finding.Finding{problem("", "certificates", remedy.Run(remedy.RotateKeys, remedy.Do("rotate"), remedy.Command{"rotate"}))},
 			Unfinished: []pending.Operation{{Kind: pending.PausedUpgrade, Message: "paused", Resume: remedy.Split("clusterctl upgrade s")}}},
-			[]string{`add "certificates" to spec.host.ignorePreflight until the upgrade has finished||edits`, "paused, which blocks a later step|clusterctl upgrade s", "rotate|rotate"}},
+			[]string{"paused, which blocks a later step|clusterctl upgrade s --skip-check certificates", "rotate|rotate"}},
 		"one revocation in two spellings": {Input{Findings: []finding.Finding{problem("", "a", command.Revoke.Repair(remedy.Do("again"), remedy.Split("clusterctl certs revoke s --leaked=state"))),
 			problem("", "b", command.Revoke.Repair(remedy.Do("finish"), remedy.Split("clusterctl certs revoke s --leaked state")))}}, []string{"again|clusterctl certs revoke s --leaked=state"}},
 		"host that must stay": {Input{Findings: []finding.Finding{replace, problem("c", "refused", &remedy.Repair{SpecEdit: remedy.Do("keep this host in the spec")})}},

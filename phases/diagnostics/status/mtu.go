@@ -27,7 +27,7 @@ func (s *Status) mtuOf(h inventory.Host) int {
 // compareMTUs reports nodes with different MTUs, unless the spec ignores that check.
 func (s *Status) compareMTUs(c *cluster.Model, note func(finding.Finding)) {
 	for _, f := range check.JudgeMTUs(c, s.mtuOf) {
-		if f.Code = f.Check; !slices.Contains(c.Spec.Spec.Host.IgnorePreflight, f.Check) {
+		if f.Code = f.Check; !c.Spec.Skips(f.Check, f.Host) {
 			note(f)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -86,7 +85,7 @@ func Evaluate(ctx context.Context, api *kube.Client, c spec.RolloutCheck) error 
 func (g *Guard) checks(node string) []health.Condition {
 	var out []health.Condition
 	for _, c := range g.Spec.Spec.UpgradePolicy.Checks {
-		if slices.Contains(g.Skip, c.Name) {
+		if g.Spec.SkipsWait(c.Name, node) {
 			continue
 		}
 		var last error // of the last command that ran to its end

@@ -41,7 +41,6 @@ type Node struct {
 type Guard struct {
 	API     func() *kube.Client // the run's current client
 	Spec    *spec.Cluster
-	Skip    []string // names of checks to skip, and spec.WorkloadsCheck to skip the wait for workloads
 	Command Command
 	Events  event.Sink
 	// Lost reports whether the run removes a node that it cannot reach, or has found the node unhealthy. It may be nil.

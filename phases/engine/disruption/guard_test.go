@@ -99,7 +99,7 @@ func (c *tenants) Emit(e event.Event) {
 func (c *tenants) guard(skip ...string) *Guard {
 	s := &spec.Cluster{}
 	s.Spec.UpgradePolicy = c.policy
-	return &Guard{API: func() *kube.Client { return &kube.Client{Interface: c.api} }, Spec: s, Skip: skip, Events: c,
+	return &Guard{API: func() *kube.Client { return &kube.Client{Interface: c.api} }, Spec: s.Skipping(skip...), Events: c,
 		Command: func(_ context.Context, node string, argv []string) ([]byte, error) {
 			c.mu.Lock()
 			defer c.mu.Unlock()

@@ -131,13 +131,13 @@ func (g *Guard) settle(ctx context.Context, phase, name string, r *record, back 
 	return nil
 }
 
-// AwaitsWorkloads reports whether a workload that does not become ready stops the run.
-func (g *Guard) AwaitsWorkloads() bool {
-	return g != nil && g.Spec.WorkloadTimeout() > 0 && !slices.Contains(g.Skip, spec.WorkloadsCheck)
+// AwaitsWorkloads reports whether a workload of a node that does not become ready stops the run.
+func (g *Guard) AwaitsWorkloads(node string) bool {
+	return g != nil && g.Spec.WorkloadTimeout() > 0 && !g.Spec.SkipsWait(spec.WorkloadsCheck, node)
 }
 
 func (g *Guard) awaitWorkloads(ctx context.Context, phase, name string, r *record) error {
-	if !g.AwaitsWorkloads() {
+	if !g.AwaitsWorkloads(name) {
 		return nil
 	}
 	every := 250 * time.Millisecond
@@ -148,13 +148,18 @@ func (g *Guard) awaitWorkloads(ctx context.Context, phase, name string, r *recor
 	if _, late := errors.AsType[*health.Error](err); !late {
 		return err
 	}
-	if short, ok := errors.AsType[*NotRecoveredError](err); ok && short.Pod != nil {
+	skip := spec.WorkloadsCheck
+	short, ok := errors.AsType[*NotRecoveredError](err)
+	if ok {
+		skip += ":" + short.Workload.Target()
+	}
+	if ok && short.Pod != nil {
 		if warning := lastWarning(ctx, g.API(), short.Pod); warning != "" {
 			err = fmt.Errorf("%w; %s", err, warning)
 		}
 	}
 	return remedy.With(err, remedy.Do("fix the workload or raise spec.upgradePolicy.workloadTimeout, then run the same command again").
-		Then("to continue without the workload, add --skip-check workloads"))
+		Then("to continue without the workload, add --skip-check %s", skip))
 }
 
 // recovered returns a check that each workload of a record has its ready replicas back.
@@ -162,7 +167,7 @@ func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 	counts := func(p *corev1.Pod) bool {
 		return !slices.ContainsFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return slices.Contains(r.Containers, c.ContainerID) })
 	}
-	left := r.Workloads
+	left := slices.DeleteFunc(slices.Clone(r.Workloads), func(e expectation) bool { return g.Spec.SkipsWait(spec.WorkloadsCheck, e.Target()) })
 	return func(ctx context.Context) error {
 		for ; len(left) > 0; left = left[1:] {
 			read := []replicas{{Workload: left[0].Workload, ignoreScale: left[0].IgnoreScale}}

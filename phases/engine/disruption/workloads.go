@@ -29,6 +29,9 @@ type Workload struct {
 
 func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }
 
+// Target returns the name of the workload in a value of --skip-check.
+func (w Workload) Target() string { return w.Namespace + "/" + w.Name }
+
 // Compare orders workloads by kind, namespace and name.
 func (w Workload) Compare(other Workload) int { return strings.Compare(w.String(), other.String()) }
 

@@ -102,7 +102,7 @@ func (s Seen) deprecated(to string) []finding.Finding {
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
 			f.Message = fmt.Sprintf("a client uses the deprecated API %s, which Kubernetes %s no longer serves", name, to)
-			f.Remedy = remedy.Join(f.Remedy, remedy.Do("after the migration, this check keeps failing until the API servers restart").Then("to skip this check, set spec.host.ignorePreflight: [deprecated-apis]"))
+			f.Remedy = remedy.Join(f.Remedy, remedy.Do("after the migration, this check keeps failing until the API servers restart").Then("to skip this check, add --skip-check deprecated-apis"))
 		}
 		out = append(out, f)
 	}

@@ -30,7 +30,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		"no quorum": {upgrade.Seen{Members: []upgrade.Member{well, away, away}},
 			[]string{"warning etcd-members", "warning etcd-members", "error etcd-members: recover the unhealthy members on their current version before you upgrade"}},
 		"API that ends": {upgrade.Seen{APIs: []upgrade.API{{Group: "flowcontrol.apiserver.k8s.io", Version: "v1beta3", Resource: "flowschemas", Removed: "1.37"}}},
-			[]string{"error deprecated-apis: migrate the clients to a newer API version; after the migration, this check keeps failing until the API servers restart; to skip this check, set spec.host.ignorePreflight: [deprecated-apis]"}},
+			[]string{"error deprecated-apis: migrate the clients to a newer API version; after the migration, this check keeps failing until the API servers restart; to skip this check, add --skip-check deprecated-apis"}},
 		"API that stays": {upgrade.Seen{APIs: []upgrade.API{{Version: "v1", Resource: "componentstatuses"}, {Version: "v1", Resource: "endpoints", Removed: "1.40"}}},
 			[]string{"warning deprecated-apis: migrate the clients to a newer API version"}},
 		"budget": {upgrade.Seen{Budgets: []drain.Budget{{Namespace: "a", Name: "b", Never: true}}},

@@ -15,11 +15,13 @@ import (
 
 	"k8s.io/client-go/tools/clientcmd"
 
+	"clusterctl/phases/checks/preflight"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/storage/state"
 	"clusterctl/pki"
+	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -146,12 +148,26 @@ func sign(ctx context.Context, s session.Session, user pki.Request, life time.Du
 		life = s.Spec.CertificateValidityPeriod()
 	}
 	if user.Name != "" {
+		if err := requireClock(ctx, s, life); err != nil {
+			return nil, leaf, err
+		}
 		inputs.Reach(ctx, s.Spec, keys)
 		if leaf, err = keys.Sign(user, life, time.Now(), s.Rand); err != nil {
 			return nil, leaf, err
 		}
 	}
 	return pki.Kubeconfig(s.Name(), servers, keys.Chains(pki.ClusterCA), leaf), leaf, nil
+}
+
+// requireClock compares this machine's clock with the control planes of the last run. It passes if none is reachable.
+func requireClock(ctx context.Context, s session.Session, life time.Duration) error {
+	inv, found, err := s.LastHosts(ctx)
+	if err != nil || !found {
+		return nil // A certificate needs only the state.
+	}
+	pool := host.NewPool(inv, s.Login)
+	defer func() { _ = pool.Close() }()
+	return preflight.RequireLocalClock(ctx, s.Spec, pool, inv.ControlPlanes(), life)
 }
 
 // load returns the cluster's keys and the addresses of its API servers.

@@ -39,7 +39,7 @@ func (r *Run) checkInput() check.Input {
 	return check.Input{
 		Env: r.Env, Drained: drained, SpecError: r.SpecError, Observed: r.Observed, Planned: r.Planned, Provider: r.Machines, Path: r.Path, State: r.State,
 		Bundles: r.Bundles.Opened(), OpenBundle: r.Bundles.Open, Parallel: r.Parallel, Dial: r.Dial,
-		Fresh: r.fresh || r.Prepared.Fresh, Changes: r.Changes(), AllowRemove: r.Intent.Remove.Allow, SkipChecks: r.SkipChecks, Unattended: r.Unattended,
+		Fresh: r.fresh || r.Prepared.Fresh, Changes: r.Changes(), AllowRemove: r.Intent.Remove.Allow, Unattended: r.Unattended,
 		Workloads: &r.workloads, Own: r.Intent.Checks, Repairs: r.repairs,
 	}
 }

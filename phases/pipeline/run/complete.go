@@ -10,6 +10,7 @@ import (
 	"clusterctl/phases/engine/gate"
 	"clusterctl/phases/engine/teardown"
 	"clusterctl/phases/pipeline/kubeconfig"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
@@ -58,7 +59,7 @@ func (r *Run) settle(ctx context.Context) error {
 		return err
 	}
 	r.Report.Found(found...)
-	for _, f := range found {
+	for _, f := range finding.WithoutAccepted(found) {
 		r.Screen.Advise("verify", f.Problem())
 	}
 	if r.Intent.PauseAfter != "" {

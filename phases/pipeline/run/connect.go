@@ -2,19 +2,25 @@ package run
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"slices"
 	"time"
 
 	"clusterctl/components/addon"
+	"clusterctl/phases/checks/preflight"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/model/salvage"
 	"clusterctl/phases/model/survey"
 	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
+	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
@@ -43,7 +49,33 @@ func ConnectTo(ctx context.Context, s session.Session, intent Intent, inv invent
 		survey.SkipStandby(ctx, r.Env.Clients)
 		r.Env.Use(r.Env.Cluster.Excluding(intent.Isolated...))
 	}
-	return do(r)
+	err = do(r)
+	if _, refused := errors.AsType[*remedy.RefusedError](err); err != nil && !refused && !errors.Is(err, session.ErrDryRun) && !errors.As(err, new(*finding.Error)) {
+		for _, f := range r.WrongClock(ctx) {
+			r.Advise("", f.Problem())
+		}
+	}
+	return err
+}
+
+// WrongClock returns a warning if this machine's clock may be the cause of a failure.
+func (r *Run) WrongClock(ctx context.Context) []finding.Finding {
+	c := r.Env.Cluster
+	if r.pool == nil {
+		return nil
+	}
+	planes := c.Where(c.Inventory.ControlPlanes(), func(s cluster.HostStatus) bool { return !s.Condition.Unreachable() })
+	found := preflight.LocalClock(ctx, r.Spec, r.pool, planes, pki.LeafLife)
+	for i := range found {
+		found[i].Severity = finding.SeverityWarning
+	}
+	return found
+}
+
+// RequireClock returns an error if certificates must not be issued by this machine's clock. A run from Inspect has the host
+// checks for that.
+func (r *Run) RequireClock(ctx context.Context) error {
+	return preflight.RequireLocalClock(ctx, r.Spec, r.pool, r.Env.Cluster.Inventory.ControlPlanes(), r.Spec.CertificateValidityPeriod())
 }
 
 // Read is Connect for a command that only reads. It fails if the cluster has no state.

@@ -25,9 +25,6 @@ func inspect(ctx context.Context, s session.Session, intent Intent, checks Check
 	if s.SpecError != nil && !intent.Diagnostic {
 		return nil, s.SpecError
 	}
-	if err := s.ValidateSkipChecks(); err != nil {
-		return nil, err
-	}
 	if intent.Primary {
 		if err := errors.Join(s.Spec.Unworkable(), inputs.CheckProvider(s.Spec, s.State)); err != nil {
 			return nil, err

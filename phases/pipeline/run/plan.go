@@ -12,6 +12,7 @@ import (
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/pipeline/session"
+	"clusterctl/phases/report/finding"
 	"clusterctl/provision"
 	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"
@@ -89,7 +90,7 @@ func (r *Run) Plan() session.Plan {
 		out.Notes = append(out.Notes, remedy.Problemf("these hosts match the spec, but are not healthy: %s", prose.Few(hosts)).
 			With(remedy.Do("to find the cause").Run("clusterctl", "doctor", path)))
 	}
-	for _, f := range r.Findings {
+	for _, f := range finding.WithoutAccepted(r.Findings) {
 		if !f.Blocks() {
 			out.Warnings = append(out.Warnings, f.String())
 		}

@@ -36,7 +36,7 @@ func (r *Run) safeguards() map[string]string {
 	for _, name := range s.Spec.Host.IgnorePreflight {
 		out[ignoredPrefix+name] = "ignored"
 	}
-	for _, name := range r.SkipChecks {
+	for _, name := range s.SkipFlags {
 		out[skipPrefix+name] = "skipped"
 	}
 	return out

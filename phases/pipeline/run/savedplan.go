@@ -300,7 +300,7 @@ func (p *SavedPlan) check(r *Run) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	for _, name := range r.SkipChecks {
+	for _, name := range r.Spec.SkipFlags {
 		if p.Safeguards[skipPrefix+name] == "" {
 			return session.WithCode("stale-plan", remedy.With(remedy.Refuse("the saved plan of cluster %q does not allow --skip-check %s", p.Cluster, name),
 				remedy.Do("save and review a plan that skips the check").Run("clusterctl", "plan", c.Spec.Path, "--skip-check", name, "--out", "FILE")))

@@ -65,12 +65,14 @@ func (r *Run) excludeUnreachable() {
 
 // excludeIsolated applies the table to the isolated hosts that the plan would wait for, and plans again.
 func (r *Run) excludeIsolated() (err error) {
-	if r.Intent.Diagnostic || slices.Contains(r.Spec.Spec.Host.IgnorePreflight, "isolated") {
+	if r.Intent.Diagnostic {
 		return nil
 	}
 	in := r.checkInput()
 	in.Operation = r.Intent.operation()
-	awaited := slices.DeleteFunc(check.AwaitedIsolated(in), func(h inventory.Host) bool { return h.Name == r.Env.Cluster.Replace.Host })
+	awaited := slices.DeleteFunc(check.AwaitedIsolated(in), func(h inventory.Host) bool {
+		return h.Name == r.Env.Cluster.Replace.Host || r.Spec.Skips("isolated", h.Name)
+	})
 	if r.Isolated = r.exclude(awaited); len(r.Isolated) > 0 {
 		r.Planned, err = engine.Plan(r.Env.Cluster, r.Intent.requested(), r.Env.Cluster.Facts)
 	}

@@ -95,7 +95,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 	r.backedUp = true
 	r.Screen.Note("backup", "saved an etcd snapshot to "+path)
 	if _, err := r.Backups().Keep(path, nil); err != nil && r.RequiresOffSite() && !r.State.Emergency {
-		return remedy.With(err, remedy.Do("to continue with only the local snapshot, add offsite-backup to spec.host.ignorePreflight"))
+		return remedy.With(err, remedy.Do("to continue with only the local snapshot, add --skip-check offsite-backup"))
 	} else if err != nil {
 		r.Screen.Warn("backup", "the snapshot was saved only locally", err)
 	}

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -21,8 +20,6 @@ import (
 	"clusterctl/phases/model/cluster"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
-	"clusterctl/provision/remedy"
-	"clusterctl/provision/spec"
 )
 
 // Tunnel runs a program that reaches the API at a loopback address of this machine.
@@ -32,7 +29,7 @@ type Tunnel func(ctx context.Context, dial func(context.Context) (net.Conn, erro
 // command runs a check command or a hook of the spec.
 func (s Session) Guard(clients *access.Clients, to event.Sink) *disruption.Guard {
 	return &disruption.Guard{
-		API: func() *kube.Client { return clients.Kube }, Spec: s.Spec, Skip: s.SkipChecks, Events: to,
+		API: func() *kube.Client { return clients.Kube }, Spec: s.Spec, Events: to,
 		Lost: func(node string) bool {
 			return clients.Cluster.Hosts[node].Condition == cluster.NotReady || slices.ContainsFunc(clients.Cluster.Leaving, func(l cluster.Leaver) bool { return l.Away && l.Host.Name == node })
 		},
@@ -52,20 +49,6 @@ func (s Session) Guard(clients *access.Clients, to event.Sink) *disruption.Guard
 func (l *Locked) Equip(e *engine.Env, to event.Sink) {
 	e.Guard, e.Tester, e.Lock, e.State, e.Deadline = l.Guard(e.Clients, to), gate.Tester{}, l.held, l.State, l.Deadline
 	l.env = e
-}
-
-// ValidateSkipChecks refuses a --skip-check that names no check.
-func (s Session) ValidateSkipChecks() error {
-	names := []string{spec.WorkloadsCheck}
-	for _, c := range s.Spec.Spec.UpgradePolicy.Checks {
-		names = append(names, c.Name)
-	}
-	for _, name := range s.SkipChecks {
-		if !slices.Contains(names, name) {
-			return remedy.Refuse("--skip-check %s: no such check; available checks: %s", name, strings.Join(names, ", "))
-		}
-	}
-	return nil
 }
 
 // runCommand runs a command of the spec with a temporary kubeconfig, whose server is a tunnel to the API.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"slices"
 	"time"
 
 	"clusterctl/components"
@@ -50,7 +49,6 @@ type Session struct {
 	Operator   Operator
 	Notice     func(host, text string) // reports a wait outside the progress display; may be nil
 	Unattended bool                    // --yes confirms every plan
-	SkipChecks []string                // the rollout checks that the user overrides
 	Deadline   engine.Deadline
 	DryRun     bool         // see ErrDryRun
 	Allow      []ImpactKind // limits the impact of the command; nil allows all
@@ -98,7 +96,7 @@ func (s Session) Backups() backup.Store {
 
 // RequiresOffSite reports whether a failure of the backup bucket fails a run.
 func (s Session) RequiresOffSite() bool {
-	return s.Copies != nil && s.Spec.Spec.Etcd.External == nil && !slices.Contains(s.Spec.Spec.Host.IgnorePreflight, backup.OffSiteCheck)
+	return s.Copies != nil && s.Spec.Spec.Etcd.External == nil && !s.Spec.Skips(backup.OffSiteCheck, "")
 }
 
 // RequireOwnEtcd refuses a command that only works on the members that clusterctl runs.

@@ -32,7 +32,7 @@ const (
 // Finding is one problem that a check found. Check and Code are stable across releases. Message and Remedy are not.
 type Finding struct {
 	Host       string // empty for the whole cluster
-	Check      string // the name that output shows and spec.host.ignorePreflight accepts
+	Check      string // the name that output shows and --skip-check accepts
 	Code       string // identifies the source among findings with the same Check; empty: the same as Check
 	Severity   Severity
 	Subject    string // what Message is about, if it does not say so; output with a column for Host omits it
@@ -40,7 +40,8 @@ type Finding struct {
 	Reported   string // the error of a program on the host, which Message quotes; may be empty
 	Remedy     remedy.Steps
 	Repair     *remedy.Repair // the part of the remedy that doctor lists as a step; may be nil
-	Unwaivable bool           // spec.host.ignorePreflight does not apply
+	Unwaivable bool           // the check cannot be skipped for this finding
+	Accepted   bool           // a warning of a skipped check, which runs do not print
 	Damage     bool           // a warning that does not block runs, but is an error in a diagnosis
 	Scope
 }
@@ -91,6 +92,22 @@ func (f Finding) String() string {
 		line = f.Host + ": " + line
 	}
 	return strings.Join(strings.Fields(line), " ")
+}
+
+// Override applies the operator's skipped checks, in place: errors become warnings, and warnings are accepted.
+// skips is spec.Cluster.Skips.
+func Override(findings []Finding, skips func(check, host string) bool) []Finding {
+	for i, f := range findings {
+		if skips(f.Check, f.Host) && !f.Unwaivable {
+			findings[i].Severity, findings[i].Accepted = SeverityWarning, !f.Blocks()
+		}
+	}
+	return findings
+}
+
+// WithoutAccepted returns the findings that a run prints.
+func WithoutAccepted(findings []Finding) []Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return f.Accepted && !f.Blocks() })
 }
 
 // Ignore turns the findings of the named checks into warnings, in place.

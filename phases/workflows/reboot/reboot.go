@@ -76,9 +76,6 @@ func withPlan(ctx context.Context, s session.Session, want Request, show func(Pl
 	if _, err := s.Keys(); err != nil {
 		return err
 	}
-	if err := s.ValidateSkipChecks(); err != nil {
-		return err
-	}
 	return run.Connect(ctx, s, run.Intent{Command: command.Reboot}, func(r *run.Run) error {
 		if c := r.Env.Cluster; !slices.Equal(c.Before.Names(), c.Inventory.Names()) || len(c.RoleChanges()) > 0 {
 			return remedy.With(remedy.Refuse("the hosts in the spec differ from those of the cluster"), remedy.Do("apply the spec before rebooting").Run("clusterctl", "up", s.Spec.Path))
@@ -139,7 +136,7 @@ func runChecks(ctx context.Context, r *run.Run, checks run.Checks, seen cluster.
 	if err != nil {
 		return nil, err
 	}
-	found, err := checks(ctx, check.Reboot, check.Input{Own: Checks(), Env: r.Env, Observed: seen, SkipChecks: r.SkipChecks, Workloads: &p.workloads,
+	found, err := checks(ctx, check.Reboot, check.Input{Own: Checks(), Env: r.Env, Observed: seen, Workloads: &p.workloads,
 		Rebooted: slices.DeleteFunc(p.With(Verify), c.OnStandby), Drained: slices.DeleteFunc(p.With(Drain), c.OnStandby)})
 	return append(unfinished, found...), err
 }

@@ -97,7 +97,7 @@ func readHosts(ctx context.Context, s session.Session, stored *pki.Secrets) (int
 	switch keys := &running.Keys; {
 	case stored == nil && len(running.MayHaveData) > 0 && !s.Spec.Spec.Provider.MakesHosts(): // A provider knows all its machines.
 		found := []finding.Finding{{Check: finding.StaleState, Severity: finding.SeverityError,
-			Message: fmt.Sprintf("no etcd data was found on the spec's hosts, and the spec lacks control-plane hosts that may have it (%s)", strings.Join(running.MayHaveData, ", ")),
+			Message: fmt.Sprintf("no etcd data was found on the spec's hosts, and the spec lacks hosts that may have it (%s)", strings.Join(running.MayHaveData, ", ")),
 			Remedy:  remedy.Do("list those hosts in the spec, even if they are lost, and recover the state again")}}
 		return intent, inv, cmp.Or(s.Operator.ShowFindings(found), finding.Verdict(found))
 	case stored == nil:
@@ -154,6 +154,9 @@ func save(ctx context.Context, s session.Session, intent run.Intent, inv invento
 		return err
 	}
 	defer r.Close()
+	if err := r.RequireClock(ctx); err != nil {
+		return err
+	}
 	found, err := check.State(ctx, check.Input{Env: r.Env, State: s.State, Fresh: r.Prepared.Fresh, Unattended: s.Unattended})
 	if err := cmp.Or(err, s.Operator.ShowFindings(slices.DeleteFunc(slices.Clone(found), finding.Finding.IsRefusal)), finding.Verdict(found)); err != nil {
 		return err

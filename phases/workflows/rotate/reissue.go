@@ -69,6 +69,9 @@ func reissue(ctx context.Context, s session.Session, intent run.Intent) (result 
 		return nil, err
 	}
 	defer r.Close()
+	if err := r.RequireClock(ctx); err != nil {
+		return nil, err
+	}
 	if err := planReissue(ctx, r); err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	}
 	s, end := s.StayVisible()
 	defer end()
-	s.SkipChecks = append(slices.Clone(s.SkipChecks), spec.WorkloadsCheck) // A pod without API access may never become ready.
+	s.Spec = s.Spec.Skipping(spec.WorkloadsCheck) // A pod without API access may never become ready.
 	w := New(s, command.Revoke)
 	w.intent.Isolated = w.awaitIsolatedWorkers(ctx)
 	w.leaked, w.LoginKey.Leaked = leaked, leaked == leakedState

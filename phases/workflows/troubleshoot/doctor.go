@@ -88,18 +88,18 @@ func Doctor(ctx context.Context, s session.Session) (Checkup, error) {
 
 // checkFindings returns the findings of the host and cluster checks, and those about backups and the last run.
 func checkFindings(ctx context.Context, r *run.Run, seen status.Status) []finding.Finding {
-	c, ignored := r.Model(), r.Spec.Spec.Host.IgnorePreflight
+	c := r.Model()
 	checks := slices.Concat(r.Findings, r.Refusals)
 	for i, f := range checks { // These only warn in a plan.
 		h, _ := c.Inventory.Get(f.Host)
-		damaged := f.Damage && !slices.Contains(ignored, f.Check)
+		damaged := f.Damage && !r.Spec.Skips(f.Check, f.Host)
 		full := f.Check == "disk" && (preflight.DiskIsFull(r.Observed.Reports[f.Host]) || c.Etcd.Condition.Unavailable() && c.Inventory.RunsEtcd(h))
 		if damaged || full || r.LeftOut(f.Host) {
 			checks[i].Severity = finding.SeverityError
 		}
 	}
 	_, offSite := r.Backups().OffSite(ctx, r.Env.Clients, seen.At)
-	checks = slices.Concat(secondCluster(ctx, r.Session, c), checks, finding.Ignore(offSite, ignored))
+	checks = slices.Concat(secondCluster(ctx, r.Session, c), checks, finding.Override(offSite, r.Spec.Skips))
 	if c.Etcd.Condition != cluster.EtcdUnknown { // Otherwise, no restore is advised.
 		checks = append(checks, backup.UnreadFindings(c.Etcd.UnreadSources)...)
 	}

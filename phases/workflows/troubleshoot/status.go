@@ -50,12 +50,15 @@ func Status(ctx context.Context, s session.Session) (seen status.Status, err err
 	var offSite []finding.Finding
 	seen.OffSite, offSite = s.Backups().OffSite(ctx, r.Env.Clients, seen.At)
 	seen.Backup = newestBackup(s, seen.OffSite)
-	for _, f := range finding.Ignore(offSite, s.Spec.Spec.Host.IgnorePreflight) {
+	for _, f := range finding.Override(offSite, s.Spec.Skips) {
 		if f.Blocks() {
 			seen.Problems = append(seen.Problems, f)
 		} else {
 			seen.Warnings = append(seen.Warnings, f)
 		}
+	}
+	if seen.Verdict() != nil {
+		seen.Warnings = append(seen.Warnings, r.WrongClock(ctx)...)
 	}
 	err = readLastRun(ctx, r, run.RestoreEvidence(ctx, s, run.Intent{}), &seen)
 	return seen, err

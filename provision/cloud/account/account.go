@@ -82,7 +82,7 @@ type Report struct {
 	Problems []string // the cloud would reject the plan
 	Warnings []string // a check could not run
 
-	Skip     []string // the spec's skipChecks
+	Skip     []string // the names of the skipped checks
 	PlanOnly bool     // missing permissions are warnings
 }
 
@@ -206,6 +206,6 @@ func (c checker) checkQuota(ctx context.Context, name string, need int) {
 		c.report.Unchecked("the quota "+name, err)
 	case quota.Used+need > quota.Limit:
 		c.report.Problem("the quota %s is %d with %d in use, but the plan needs %d more; %s", name, quota.Limit, quota.Used, need,
-			remedy.Do("raise the quota, or reduce what the spec needs").Then("to continue anyway, set skipChecks: [quotas]"))
+			remedy.Do("raise the quota, or reduce what the spec needs").Then("to continue anyway, add --skip-check quotas"))
 	}
 }

@@ -121,7 +121,7 @@ func (p *preflight) ok(field string, err error) bool {
 	return err == nil
 }
 
-func (p *preflight) skips(check string) bool { return slices.Contains(p.v.SkipChecks, check) }
+func (p *preflight) skips(check string) bool { return p.c.Spec.Skips(check, "") }
 
 // require checks the user's privileges on an object.
 func (p *preflight) require(ctx context.Context, field string, on mo.Reference, privileges ...string) {

@@ -23,3 +23,17 @@ func TestUnreadableWorkloadCountsByItsPods(t *testing.T) {
 		c.takes(time.Minute, func() error { return c.end(g, "w1") })
 	})
 }
+
+func TestWorkloadWaitSkipsOnlyTheNamedTarget(t *testing.T) {
+	for target, skipped := range map[string]bool{"shop/web": true, "w1": true, "shop/db": false, "w2": false} {
+		inBubble(t, func(c *tenants) {
+			c.run("Deployment", "web", "w1", "w2")
+			g := c.guard("workloads:" + target)
+			c.must(c.drain(g, "w1"))
+			c.set("web-w1", false, "second")
+			if err := c.end(g, "w1"); (err == nil) != skipped {
+				c.Errorf("%s: error %v", target, err)
+			}
+		})
+	}
+}
