@@ -12,8 +12,8 @@ const (
 	EtcdName = "clusterctl-etcd-balancer"
 	// EtcdUnit is that unit with its suffix.
 	EtcdUnit = EtcdName + ".service"
-
-	etcdConfigPath = components.KubernetesDir + "/etcd-balancer.json"
+	// EtcdConfigPath is the file that lists the members.
+	EtcdConfigPath = components.KubernetesDir + "/etcd-balancer.json"
 )
 
 // SupportsEtcd reports whether the balancer of a bundle can check etcd members.
@@ -45,13 +45,13 @@ func ForEtcd(n components.Node, apiServerUnit string) ([]resource.Resource, erro
 		CAFile: components.EtcdCAPath, ServerName: "127.0.0.1", EtcdClientFile: components.EtcdClientPath,
 		Backends: backends(n, n.Inventory.Members(), components.EtcdClientPort),
 	}
-	config, err := components.JSON(n.Host.Name, etcdConfigPath, settings)
+	config, err := components.JSON(n.Host.Name, EtcdConfigPath, settings)
 	if err != nil {
 		return nil, err
 	}
 	unit, err := components.Service{
 		Name: EtcdName, Description: "Local balancer over the etcd members", Type: "notify", PartOf: apiServerUnit,
-		After: []string{"network-online.target"}, Args: []string{binary.Path, "--config=" + etcdConfigPath},
+		After: []string{"network-online.target"}, Args: []string{binary.Path, "--config=" + EtcdConfigPath},
 		Limits: n.Facts.SysResource, OOMScore: -999, Confined: true,
 	}.On(n).File(n.Host.Name)
 	return []resource.Resource{binary, config, unit}, err
@@ -62,6 +62,6 @@ func EtcdAbsent(host string) []resource.Resource {
 	return []resource.Resource{
 		resource.NoUnit{Host: host, Name: EtcdUnit},
 		resource.NoFile{Host: host, Path: components.UnitDir + "/" + EtcdUnit},
-		resource.NoFile{Host: host, Path: etcdConfigPath},
+		resource.NoFile{Host: host, Path: EtcdConfigPath},
 	}
 }

@@ -143,3 +143,30 @@ func TestAnUnreachableHostDoesNotHideAnUnlistedMember(t *testing.T) {
 		s.exits(4, "state recover --yes", "the state is saved")
 	})
 }
+
+func TestStateIsNotRecoveredWithoutTheDedicatedMemberThatHasTheData(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		const all = "cp-1 etcd-1 etcd-2 etcd-3"
+		s.reach(all)
+		s.Inflict(history.LoseDisk, "etcd-1")
+		s.Inflict(history.LoseDisk, "etcd-3")
+		must(t, os.RemoveAll(s.stateDir()))
+		s.layOut("cp-1 etcd-1")
+		s.exits(5, "state recover --yes", "(etcd-2, etcd-3)")
+		s.layOut("cp-1 etcd-4")
+		s.exits(5, "state recover --yes", "(etcd-1, etcd-2, etcd-3)")
+		s.layOut(all)
+		s.exits(3, "state recover --yes", "--from members")
+	})
+}
+
+func TestStateIsNotRecoveredWithoutTheOnlyDedicatedMember(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 etcd-1")
+		must(t, os.RemoveAll(s.stateDir()))
+		s.layOut("cp-1 etcd-2")
+		s.exits(5, "state recover --yes", s.Address("etcd-1").String())
+		s.layOut("cp-1 etcd-1")
+		s.exits(0, "state recover --yes")
+	})
+}

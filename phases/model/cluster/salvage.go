@@ -14,6 +14,6 @@ type Salvage struct {
 	Notes    []string // what could not be recovered
 
 	Uncleaned []inventory.Host // see state.Identity
-	// MayHaveData names the control-plane hosts that the spec lacks, if no etcd data was found on its own hosts.
+	// MayHaveData names the etcd hosts that the spec lacks, if no etcd data was found on its own hosts.
 	MayHaveData []string
 }

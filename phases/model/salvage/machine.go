@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -28,6 +29,8 @@ import (
 // savedManifest exists while an adoption is open.
 const savedManifest = adoption.SavedDir + "/kube-apiserver.yaml"
 
+const apiServerUnitPath = components.UnitDir + "/kube-apiserver.service"
+
 // readScript prints each file, followed by a NUL byte. A missing file is empty.
 const readScript = `for path; do [ ! -f "$path" ] || head -c 4194304 -- "$path" || exit 1; printf '\000'; done`
 
@@ -42,7 +45,7 @@ func readMachine(ctx context.Context, handle host.Host, h inventory.Host, cluste
 	paths := []string{
 		components.IdentityPath, components.ClusterCAPath, components.ClusterCAKeyPath, components.EtcdCAPath, components.FrontProxyCAPath,
 		components.ServiceKeyPath, components.ServicePubPath, kubernetes.ChainsPath, kubernetes.EncryptionPath, renewal.StorePath, adoption.MarkerPath, savedManifest,
-		linux.RemovedHostsPath, balancer.ConfigPath,
+		linux.RemovedHostsPath, balancer.ConfigPath, balancer.EtcdConfigPath, apiServerUnitPath,
 	}
 	for _, certificate := range components.Certificates {
 		paths = append(paths, certificate.Path)
@@ -75,10 +78,33 @@ func readMachine(ctx context.Context, handle host.Host, h inventory.Host, cluste
 	return m, nil
 }
 
-// unlistedPlanes returns the control-plane hosts that the machine's load balancer knows and an inventory lacks.
-func (m machine) unlistedPlanes(inv inventory.Inventory) (out []string) {
+// unlistedMembers returns the etcd hosts that a control plane uses and an inventory lacks. A single dedicated member has no
+// load balancer, so only its address is known.
+func (m machine) unlistedMembers(inv inventory.Inventory) []string {
+	if len(m.files[balancer.EtcdConfigPath]) > 0 {
+		return m.unlistedBackends(balancer.EtcdConfigPath, inv)
+	}
+	if inv.RunsEtcd(m.Host) { // Earlier releases had no balancer for etcd.
+		return m.unlistedBackends(balancer.ConfigPath, inv)
+	}
+	var out []string
+	_, flag, _ := strings.Cut(string(m.files[apiServerUnitPath]), "--etcd-servers=")
+	if end := strings.IndexAny(flag, "\" \n"); end >= 0 {
+		flag = flag[:end]
+	}
+	for endpoint := range strings.SplitSeq(flag, ",") {
+		member, err := netip.ParseAddrPort(strings.TrimPrefix(endpoint, "https://"))
+		if err == nil && !slices.ContainsFunc(inv.Hosts, func(h inventory.Host) bool { return h.Address == member.Addr() }) {
+			out = append(out, member.Addr().String())
+		}
+	}
+	return out
+}
+
+// unlistedBackends returns the hosts in the configuration of a load balancer that an inventory lacks.
+func (m machine) unlistedBackends(path string, inv inventory.Inventory) (out []string) {
 	var config balancer.Config
-	_ = json.Unmarshal(m.files[balancer.ConfigPath], &config) // A dedicated etcd host has no such file.
+	_ = json.Unmarshal(m.files[path], &config) // A missing or damaged file names no host.
 	for _, b := range config.Backends {
 		if _, listed := inv.Get(b.Name); !listed {
 			out = append(out, b.Name)

@@ -48,11 +48,12 @@ func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.
 	if len(unread) > 0 {
 		out.Notes = append(out.Notes, "these hosts are unreachable, and were not read: "+strings.Join(unread, ", "))
 	}
+	plane := machines[slices.IndexFunc(machines, machine.hasKeys)] // combine has found one.
 	members := slices.DeleteFunc(machines, func(m machine) bool { return m.identity.UID != out.Identity.UID || !inv.RunsEtcd(m.Host) })
 	var hasData bool
 	out.Identity.EtcdClusterID, hasData = etcdClusterID(ctx, members, pool, out.Identity.EtcdClusterID)
-	if !hasData && len(members) > 0 {
-		out.MayHaveData = members[0].unlistedPlanes(inv)
+	if !hasData && !inv.ExternalEtcd {
+		out.MayHaveData = plane.unlistedMembers(inv)
 	}
 	return out, nil
 }
