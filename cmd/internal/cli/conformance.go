@@ -51,6 +51,7 @@ func newConformanceCommand(o *clusterOptions) *cobra.Command {
 		},
 	}
 	o.addFlags(cmd)
+	o.addSkipCheckFlag(cmd)
 	cmd.Flags().StringVar(&c.focus, "focus", "", "run only tests whose name matches this `regex`, including non-conformance tests")
 	cmd.Flags().BoolVar(&c.quick, "quick", false, "run a sample of 60 tests that covers each part of the cluster")
 	cmd.Flags().StringVar(&c.results, "results", "conformance", "`directory` for e2e.log and junit_01.xml")
