@@ -103,12 +103,12 @@ func TestAutoscaledPoolShrinksAndIsRemoved(t *testing.T) {
 	scaleBurst(t, c, 1)
 
 	c.Kubectl(t, "delete", "pdb/burst")
-	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0)
+	backup := harness.Decode[harness.BackupsOutput](t, c.CLI(t, "etcd", "backup", c.Spec, "-o", "json").Exits(t, 0)).Backups[0].Path
 	c.Edit(t, "{"+burstPool+", autoscaling: {min: 0, max: 1, scaleDownAfter: 0s}}", "")
 	c.CLI(t, "up", c.Spec, "--yes", "--allow-remove-all-workers").Exits(t, 0)
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 
-	c.CLI(t, "etcd", "restore", c.Spec, "--from", "latest", "--yes").Exits(t, 0) // The backup has a Node with Karpenter's finalizer.
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", backup, "--yes").Exits(t, 0) // The backup has a Node with Karpenter's finalizer.
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	if nodes := strings.Fields(c.Kubectl(t, "get", "nodes", "-o", "name")); len(nodes) != 1 {
 		t.Errorf("the nodes are %s", nodes)

@@ -40,7 +40,7 @@ func TestALostClusterComesBackElsewhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Write(t, r.Spec("e2e-moves", r.Machines(t, "second", "third", "fourth"))+state)
-	c.CLI(t, "etcd", "restore", c.Spec, "--from", harness.Glob(t, filepath.Join(backups, "*.db"))[0], "--yes").Exits(t, 0)
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", harness.Glob(t, filepath.Join(backups, "etcd-*.db"))[0], "--yes").Exits(t, 0)
 
 	if now := c.Shell(t, worker, container); now != started || started == "" {
 		t.Errorf("the pod's container is %q, before %q", now, started)

@@ -32,7 +32,7 @@ spec:
 	c.Edit(t, before, after)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.Kubectl(t, "create", "secret", "generic", "later", "--from-literal=a=1")
-	snapshot := harness.Glob(t, filepath.Join(c.StateDir(), "backups", "*.db"))[0]
+	snapshot := harness.Glob(t, filepath.Join(c.StateDir(), "backups", "etcd-*.db"))[0]
 
 	processes := c.Processes(t, hosts)
 	for _, from := range []string{snapshot, hosts[0] + ":latest"} { // only the first records its version

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"clusterctl/phases/clients/kube"
+	"clusterctl/provision/spec"
 )
 
 // operatorAPI serves pods in pages, and objects of the kind CloneSet.
@@ -118,7 +119,7 @@ func TestWorkloadWaitFollowsTheScaleSubresource(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		g := &Guard{API: func() *kube.Client { return api }}
+		g := &Guard{Spec: &spec.Cluster{}, API: func() *kube.Client { return api }}
 		stored, err := json.Marshal(g.baseline(Node{Name: "w1"}, pods, workloads))
 		var r record
 		if err != nil || json.Unmarshal(stored, &r) != nil {
