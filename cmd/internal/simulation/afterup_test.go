@@ -23,6 +23,12 @@ func (s *site) localSnapshots(prefix string) []string {
 	return paths
 }
 
+func (s *site) removeSnapshotsAfterUp() {
+	for _, path := range s.localSnapshots("up-") {
+		must(s.t, os.Remove(path))
+	}
+}
+
 // changeKubelets applies a change that differs for each n.
 func (s *site) changeKubelets(n int) {
 	s.t.Helper()

@@ -69,6 +69,7 @@ func TestCommandsInEachCondition(t *testing.T) {
 						s.edit("kubernetes: {", "kubernetes: {kubeletConfig: {maxPods: 90}, ")
 					}
 					record += s.outcome(command)
+					s.removeSnapshotsAfterUp() // The restore would ask which snapshot to take.
 				}
 				golden.Check(t, "testdata/conditions/"+name+".txt", record)
 			})
