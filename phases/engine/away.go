@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/disruption"
+	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/inventory"
 )
@@ -21,7 +22,7 @@ import (
 // workersAway tracks the workers that count against maxUnavailable.
 type workersAway struct {
 	mu      sync.Mutex
-	down    []inventory.Host // not Ready at the last query
+	down    []inventory.Host // failed since the survey, and not Ready at the last query
 	claimed []inventory.Host // being rebooted
 	expires time.Time        // of the last query
 }
@@ -38,7 +39,8 @@ func (w *workersAway) admits(limits plan.Limits, others []inventory.Host, next i
 // linearly. With 1,000 workers, this adds 10 s to the 50 s that Kubernetes takes to notice a silent node.
 const queryLifetime = 10 * time.Millisecond
 
-// refresh finds the workers that are not Ready, unless a recent query has.
+// refresh finds the workers that have failed since the survey, unless a recent query has. A worker that was down before
+// does not count, because it says nothing about the rollout and may never return.
 func (w *workersAway) refresh(ctx context.Context, e *Env) error {
 	w.mu.Lock()
 	began, expires := time.Now(), w.expires
@@ -58,7 +60,10 @@ func (w *workersAway) refresh(ctx context.Context, e *Env) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.expires = began.Add(time.Duration(len(workers)) * queryLifetime)
-	w.down = slices.DeleteFunc(workers, func(h inventory.Host) bool { return ready[h.Name] })
+	w.down = slices.DeleteFunc(workers, func(h inventory.Host) bool {
+		surveyed := e.Cluster.Hosts[h.Name].Condition
+		return ready[h.Name] || surveyed != cluster.Healthy && !surveyed.Absent()
+	})
 	return nil
 }
 
@@ -94,7 +99,7 @@ func named(h inventory.Host) func(inventory.Host) bool {
 	return func(other inventory.Host) bool { return other.Name == h.Name }
 }
 
-// workerSlot holds when a worker may go down in addition to those that are not Ready.
+// workerSlot holds when a worker may go down in addition to those that have failed during the run.
 func (e *Env) workerSlot(h inventory.Host, limits plan.Limits, away *workersAway) health.Condition {
 	return health.Condition{Name: "other workers Ready", Timeout: UnitTimeout, Every: time.Second, Check: func(ctx context.Context) error {
 		if err := away.refresh(ctx, e); err != nil {

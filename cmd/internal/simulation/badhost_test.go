@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +17,41 @@ func TestRebootRefusesWhileAPeerIsUnreachable(t *testing.T) {
 		requireUnsaid(t, s.exits(4, "reboot SPEC cp-2 --yes", "cannot safely reboot cp-2 while cp-1 is unreachable"), "waiting")
 		s.exits(0, "reboot SPEC w-1 --yes")
 	})
+}
+
+func TestRebootContinuesWithoutDeadHosts(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1 w-2 w-3")
+		s.Inflict(history.PowerOff, "w-1")
+		s.requireRebooted(0, "reboot SPEC w-2 --yes", "w-2") // Its Node is still Ready.
+		s.Pass(2 * time.Minute)
+		s.requireRebooted(0, "reboot SPEC w-2 w-3 --yes", "w-2 w-3")
+		s.requireRebooted(4, "reboot SPEC w-1 --yes", "")
+		s.requireRebooted(4, "reboot SPEC --yes", three+" w-2 w-3")
+		s.Inflict(history.PowerOff, "cp-1")
+		s.Pass(2 * time.Minute)
+		s.requireRebooted(4, "reboot SPEC --yes", "w-2 w-3")
+	})
+}
+
+// requireRebooted runs a command, and requires its exit code and the hosts that it reboots.
+func (s *site) requireRebooted(code int, command, want string) {
+	s.t.Helper()
+	changes := s.record(`reboot`)
+	s.exits(code, command)
+	if got := hostsOf(*changes); got != want {
+		s.t.Errorf("%s rebooted %q, want %q: %q", command, got, want, *changes)
+	}
+}
+
+// hostsOf returns the sorted names of the hosts in recorded changes.
+func hostsOf(changes []string) string {
+	var names []string
+	for _, change := range changes {
+		name, _, _ := strings.Cut(change, ":")
+		names = append(names, name)
+	}
+	return strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), " ")
 }
 
 func TestRotationDoesNotReportUninspectedResourcesAsChanges(t *testing.T) {

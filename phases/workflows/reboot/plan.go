@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
@@ -66,6 +67,7 @@ type Plan struct {
 	MaxUnavailable int // workers
 	Notes          remedy.Problems
 
+	skipped   []error // why selected hosts cannot be rebooted
 	workloads check.Workloads
 }
 
@@ -129,22 +131,47 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 		p.Notes = append(p.Notes, remedy.Problem{Cause: "starting over, because the unfinished rolling reboot used different hosts or options; some hosts might reboot again"})
 	}
 	err = fanout.Each(ctx, r.Parallel, hosts, func(i int, h inventory.Host) (err error) {
-		if err := seen.Errors[h.Name]; err != nil {
-			return err
+		if seen.Errors[h.Name] != nil {
+			p.Targets[i].Host = h
+			return nil
 		}
 		p.Targets[i], err = r.target(ctx, h)
 		return err
 	})
+	if err := cmp.Or(err, r.skipBlocked(&p, seen)); err != nil {
+		return p, err
+	}
 	for _, t := range p.Targets {
 		single := t.Role == inventory.ControlPlane && len(c.Inventory.ControlPlanes()) == 1 || c.Inventory.RunsEtcd(t.Host) && len(c.Inventory.Members()) == 1
 		if single && len(t.Steps) > 0 {
 			p.Notes = append(p.Notes, remedy.Problemf("the Kubernetes API will be unavailable while %s reboots", t.Name))
 		}
-		if len(t.Steps) > 0 && t.Steps[0] != Verify {
-			err = cmp.Or(err, unreachablePeer(c, t.Host, seen))
-		}
 	}
-	return p, err
+	return p, nil
+}
+
+// skipBlocked takes the hosts out of a plan that are unreachable, or that the cluster cannot spare. It fails if no other
+// host remains, or if this rollout has worked on an unreachable host and may therefore be the cause.
+func (r *Rollout) skipBlocked(p *Plan, seen cluster.Snapshot) error {
+	var reasons []error
+	for i, t := range p.Targets {
+		why, note := seen.Errors[t.Name], "skipped: unreachable"
+		if _, started := r.progress.Hosts[t.Name]; started && why != nil {
+			return remedy.With(why, remedy.Do("repair the host, because the unfinished reboot may have broken it").Then("to continue without it, add --start-over"))
+		}
+		if len(t.Steps) > 0 && t.Steps[0] != Verify {
+			why, note = unreachablePeer(r.Env.Cluster, t.Host, seen), "skipped: the cluster cannot spare it"
+		}
+		if why == nil {
+			continue
+		}
+		p.Targets[i] = Target{Host: t.Host, Note: note}
+		reasons, p.skipped = append(reasons, why), append(p.skipped, finding.Skip(t.Name, why))
+	}
+	if len(reasons) == len(p.Targets) {
+		return cmp.Or(reasons...)
+	}
+	return nil
 }
 
 // unreachablePeer returns an error if the safety check before the reboot of a host would wait for an unreachable one.

@@ -17,12 +17,13 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Preview shows what Hosts would do, and returns an error if Hosts would refuse it.
+// Preview shows what Hosts would do, and returns an error if Hosts would refuse it or skip a host.
 func Preview(ctx context.Context, s session.Session, want Request, show func(Plan) error) error {
 	return withPlan(ctx, s, want, show, func(*run.Run, *Rollout, Plan) error { return nil })
 }
 
-// Hosts reboots hosts in turn, and returns those that were rebooted. It needs no bundle.
+// Hosts reboots hosts in turn, and returns those that were rebooted. It needs no bundle. It continues without the hosts
+// that it cannot reboot safely, and names them in its error.
 func Hosts(ctx context.Context, s session.Session, want Request, show func(Plan) error) (rebooted []string, err error) {
 	err = withPlan(ctx, s, want, show, func(r *run.Run, rollout *Rollout, p Plan) error {
 		steps := map[string]int{}
@@ -108,7 +109,10 @@ func withPlan(ctx context.Context, s session.Session, want Request, show func(Pl
 		if err := errors.Join(show(p), s.Operator.ShowFindings(found), finding.Verdict(found)); err != nil {
 			return err
 		}
-		return do(r, rollout, p)
+		if err := do(r, rollout, p); err != nil {
+			return err
+		}
+		return errors.Join(p.skipped...)
 	})
 }
 
