@@ -25,6 +25,8 @@ type Bundle struct {
 	store  store
 	digest string
 	remote bool
+
+	publisher string // of a described bundle
 }
 
 // NotBuiltError says that the store has no such bundle; its text says how to
@@ -57,6 +59,11 @@ func Open(dir, kubernetes, goos, goarch string) (*Bundle, error) {
 
 // Describe returns a bundle that is known only from its manifest. Check reports each artifact that the store lacks.
 func Describe(dir string, m Manifest) *Bundle { return &Bundle{Manifest: m, store: store(dir)} }
+
+// DescribePublished is Describe for a bundle whose Publisher is known.
+func DescribePublished(dir string, m Manifest, publisher string) *Bundle {
+	return &Bundle{Manifest: m, store: store(dir), publisher: publisher}
+}
 
 // DescribeRemote returns a bundle whose artifacts are in a registry and were not downloaded. It is only good for planning.
 func DescribeRemote(dir string, m Manifest) *Bundle {

@@ -34,6 +34,9 @@ func (b *Bundle) ComesFrom(digest string) error {
 
 // Publisher returns the repository from which a release pulled the bundle by default, or "" if a user chose the bundle.
 func (b *Bundle) Publisher() string {
+	if b.digest == "" {
+		return b.publisher
+	}
 	text, _ := os.ReadFile(b.store.origin(b.digest + ".publisher"))
 	return string(text)
 }

@@ -106,6 +106,27 @@ func (s *session) allowRecordedBundle() {
 	})
 }
 
+// fallBackToRecordedBundle lets an emergency command continue with the checksums in the state if it cannot get the bundle.
+// The check of the bundle still refuses a plan that would install a binary which this machine lacks.
+func (s *session) fallBackToRecordedBundle() {
+	open := s.Bundles.Source
+	s.useBundles(func(kubernetes, arch string) (*bundle.Bundle, error) {
+		b, why := open(kubernetes, arch)
+		if why == nil {
+			return b, nil
+		}
+		id, _, unreadable := s.State.Identity()
+		dir, err := bundleDir(s.bundleDir)
+		m, recorded := cluster.RecordedManifest(id, kubernetes, arch)
+		if !recorded || unreadable != nil || err != nil {
+			return nil, why
+		}
+		s.notice("", "continuing with the binaries that the hosts have: "+remedy.Explain(why).Merge().Cause)
+		record, _ := installedBundle(id, kubernetes, arch)
+		return bundle.DescribePublished(dir, m, record.Publisher), nil
+	})
+}
+
 func (o *clusterOptions) fetchBundle(c *spec.Cluster, kubernetes, arch string, get getBundle) (*bundle.Bundle, error) {
 	from := c.Spec.Bundle
 	dir, err := bundleDir(o.bundleDir)

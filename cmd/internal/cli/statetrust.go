@@ -126,5 +126,6 @@ func (o *clusterOptions) inEmergency(path string, do func(*session) error) error
 	if _, err := o.checked(s, nil); err != nil {
 		return err
 	}
+	s.fallBackToRecordedBundle()
 	return do(s)
 }

@@ -9,7 +9,7 @@ import (
 
 // DefaultAccounts are kubernetes.Accounts but for those of which an add-on says more.
 func DefaultAccounts(c *Model) ([]resource.Resource, error) {
-	if c.Spec.Spec.Kubernetes.DefaultServiceAccounts == "unchanged" {
+	if c.Spec.Spec.Kubernetes.DefaultServiceAccounts == "unchanged" || c.KeepsAddons {
 		return nil, nil
 	}
 	accounts, err := kubernetes.Accounts()

@@ -61,6 +61,9 @@ type Request struct {
 	RevokedKeys   []string // see state.Identity.LeakedKeys
 	Purge         bool     // delete the data of removed hosts and objects
 	Teardown      bool     // remove the whole cluster
+	// KeepsAddons leaves the spec's own add-ons and spec.access as they are in the cluster. Desired then lacks them, so no API
+	// object counts as obsolete.
+	KeepsAddons bool
 
 	Deferral *Deferral // nil if the run applies all removals of the spec
 

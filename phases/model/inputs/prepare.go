@@ -167,7 +167,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		}
 		addons = append(policies, addons...) // A policy affects only the pods that are created after it.
 	}
-	if src.OwnAddons != nil && (src.Bundle != nil || src.Import != nil) {
+	if src.OwnAddons != nil && !src.Request.KeepsAddons && (src.Bundle != nil || src.Import != nil) {
 		own, err := src.OwnAddons(ctx, src.Spec, addons)
 		if value, ok := errors.AsType[*network.ValueError](err); ok {
 			return Prepared{}, remedy.Refuse("%s: %v", src.Spec.Origin(value.Field()), err)
@@ -186,7 +186,9 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		if err != nil {
 			return Prepared{}, err
 		}
-		addons = append(addons, roles...)
+		if !src.Request.KeepsAddons { // The roles may need namespaces of the add-ons.
+			addons = append(addons, roles...)
+		}
 		if texts, err = textsOf(src.Spec, src.Getenv, src.Keep, src.Placeholders); err != nil {
 			return Prepared{}, err
 		}

@@ -5,8 +5,12 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/hashicorp/go-version"
+
+	"clusterctl/components/bundle"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -60,23 +64,47 @@ func (r *Run) atRunningVersion(ctx context.Context, intent Intent, checks Checks
 	running, emulating := r.Model().ServedVersion()
 	if wanted := r.Spec.Spec; running != "" && (running != wanted.Kubernetes.Version || emulating != wanted.UpgradePolicy.Emulate) {
 		r.Close()
-		s := r.Session
-		s.Spec = new(*s.Spec)
-		s.Spec.Spec.Kubernetes.Version, s.Spec.Spec.UpgradePolicy.Emulate = running, emulating
-		held, err := inspect(ctx, s, intent, checks)
+		s := withVersion(r.Session, running, emulating)
+		held, err := inspectValidAddons(ctx, s, intent, checks)
 		if why = err; err == nil {
 			if r.Verdict() != nil || held.Verdict() == nil {
-				held.Note(remedy.Problemf("this command keeps Kubernetes %s, and leaves the spec's version pending", running).With(remedy.Do("to apply it").Run("clusterctl", "up", s.Spec.Path)))
+				held.Note(keptVersion(s, running))
 				return held, nil
 			}
 			why = held.Verdict()
 			held.Close()
 		}
-		if r, err = inspect(ctx, r.Session, intent, checks); err != nil {
+		if r, err = inspectValidAddons(ctx, r.Session, intent, checks); err != nil {
 			return nil, err
 		}
 	}
 	r.ForcedUpgrade = why
 	r.Notef("this command cannot keep the running versions, so the hosts that it changes get those of the spec; %v", why)
 	return r, nil
+}
+
+// lacksBundleOfUpgrade reports whether err is about the missing bundle of a pending upgrade, and returns the version of the
+// last run.
+func lacksBundleOfUpgrade(s session.Session, err error) (applied string, lacks bool) {
+	if !errors.As(err, new(*bundle.NotBuiltError)) {
+		return "", false
+	}
+	id, _, err := s.State.Identity()
+	if err != nil || len(id.Bundles) == 0 {
+		return "", false
+	}
+	from, fromErr := version.NewSemver(id.Bundles[0].Kubernetes)
+	to, toErr := version.NewSemver(s.Spec.Spec.Kubernetes.Version)
+	return id.Bundles[0].Kubernetes, fromErr == nil && toErr == nil && from.LessThan(to)
+}
+
+// withVersion returns a session whose spec has another Kubernetes version.
+func withVersion(s session.Session, kubernetes string, emulate bool) session.Session {
+	s.Spec = new(*s.Spec)
+	s.Spec.Spec.Kubernetes.Version, s.Spec.Spec.UpgradePolicy.Emulate = kubernetes, emulate
+	return s
+}
+
+func keptVersion(s session.Session, kubernetes string) remedy.Problem {
+	return remedy.Problemf("this command keeps Kubernetes %s, and leaves the spec's version pending", kubernetes).With(remedy.Do("to apply it").Run("clusterctl", "up", s.Spec.Path))
 }

@@ -70,6 +70,8 @@ type Traits struct {
 	Unprotected bool
 	// OverwritesCAs installs the state's CAs even if no control plane trusts them.
 	OverwritesCAs bool
+	// Addons says whether the run applies the spec's own add-ons.
+	Addons AddonPolicy
 	// IgnoresAddonHealth ends the run without waiting for the add-ons that it has changed.
 	IgnoresAddonHealth bool
 	// WithoutBundle is set if the run installs no binaries, and uses the stored keys as they are.
@@ -150,6 +152,7 @@ func (i Intent) defaults() release.Defaults {
 // request returns what the model must know about the intent.
 func (i Intent) request(inv inventory.Inventory) cluster.Request {
 	out := cluster.Request{Clean: i.Remove.Allow, Purge: i.Remove.Purge, KnownIsolated: i.Isolated, Defaults: i.defaults(), Deferral: i.Deferral}
+	out.KeepsAddons = i.Addons == KeepAddons
 	for _, h := range inv.Hosts {
 		if i.Untouched != nil && i.Untouched(h) {
 			out.Untouched = append(out.Untouched, h.Name)

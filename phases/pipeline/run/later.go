@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/pipeline/session"
@@ -23,6 +24,12 @@ func (r *Run) planLater(ctx context.Context) {
 // block an emergency, so it only leaves the impact incomplete.
 func (r *Run) Foresee(ctx context.Context, last Intent) *session.Impact {
 	impact, err := r.impactOf(ctx, last)
+	if why := err; why != nil && last.Addons == ApplyValidAddons {
+		last.Addons = KeepAddons
+		if impact, err = r.impactOf(ctx, last); err == nil {
+			r.Note(pendingAddons(r.Session, why))
+		}
+	}
 	if err != nil {
 		r.Notef("cannot determine the impact of the command's later runs: %v", err)
 		return &session.Impact{Incomplete: true}
@@ -30,7 +37,8 @@ func (r *Run) Foresee(ctx context.Context, last Intent) *session.Impact {
 	return impact
 }
 
-// impactOf plans another intent against the present cluster. Only another runbook needs a survey of its own.
+// impactOf plans another intent against the present cluster. Only another runbook needs a survey of its own. If this machine
+// lacks a binary for that plan, the finding blocks this run too.
 func (r *Run) impactOf(ctx context.Context, intent Intent) (*session.Impact, error) {
 	other := &Run{Session: r.Session, Intent: intent, Observed: r.Observed}
 	if err := other.prepare(ctx, r.Model().Inventory); err != nil {
@@ -55,6 +63,7 @@ func (r *Run) impactOf(ctx context.Context, intent Intent) (*session.Impact, err
 	if other.Planned, err = engine.Plan(c, intent.runbook(), c.Facts); err != nil {
 		return nil, err
 	}
+	r.Findings = append(r.Findings, check.Unsendable(other.Planned, r.Bundles.Opened()...)...)
 	out := other.impact()
 	out.Incomplete = false // This run judges the survey.
 	return out, nil

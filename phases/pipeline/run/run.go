@@ -4,6 +4,7 @@ package run
 
 import (
 	"context"
+	"slices"
 
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/checks/withdrawal"
@@ -101,7 +102,11 @@ func Inspect(ctx context.Context, s session.Session, intent Intent, checks Check
 	if err := intent.Reviewed.checkCommands(s); err != nil {
 		return nil, err
 	}
-	r, err := inspect(ctx, s, intent, checks)
+	r, err := inspectValidAddons(ctx, s, intent, checks)
+	if applied, lacks := lacksBundleOfUpgrade(s, err); lacks && intent.Deferral != nil {
+		s, intent.Notes = withVersion(s, applied, s.Spec.Spec.UpgradePolicy.Emulate), append(slices.Clip(intent.Notes), keptVersion(s, applied))
+		r, err = inspectValidAddons(ctx, s, intent, checks)
+	}
 	if err != nil || len(r.Path.Stops) == 0 || intent.Deferral == nil {
 		return r, err
 	}

@@ -26,10 +26,9 @@ func dataIntent(s session.Session, snapshot *cluster.Backup, keys inputs.KeyChan
 	out := baseIntent(nil)
 	out.Runbook, out.Operation, out.Wholesale = Runbook(), check.Restore, true
 	out.Question, out.Notes = fmt.Sprintf("Overwrite the data of cluster %q with the backup?", s.Name()), remedy.Notes(keys.Notes...)
-	out.Remove.Postponed = true
+	out.Remove.Postponed, out.Addons = true, run.KeepAddons
 	out.Inputs = func(src *inputs.Sources) {
-		src.Backup, src.Turn = snapshot, keys.Apply
-		src.OwnAddons, src.Keep = nil, true
+		src.Backup, src.Turn, src.Keep = snapshot, keys.Apply, true
 	}
 	out.Impact, out.Complete = addDataLoss, completeData
 	return out
@@ -52,6 +51,8 @@ func addDataLoss(r *run.Run, impact *session.Impact) {
 func specIntent(first *run.Run) run.Intent {
 	out := baseIntent(first.Isolated)
 	out.Operation, out.Confirmed = check.AfterRestore, true
+	out.Addons = run.ApplyValidAddons
+	out.Inputs = func(src *inputs.Sources) { src.Keep = true }                       // It must not need an input that the first run could do without.
 	out.Policy.Older = first.Path.Restored                                           // The bundle of the backup's version may have an older container runtime.
 	out.Impact = func(_ *run.Run, impact *session.Impact) { impact.OfContent = nil } // Any file or object may differ.
 	for _, l := range first.Model().Leaving {

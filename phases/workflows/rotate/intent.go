@@ -17,7 +17,7 @@ func isPlanned(c command.Command) bool {
 
 // Intent returns what all runs of a command that replaces keys or certificates have in common.
 func Intent(c command.Command) run.Intent {
-	return run.Intent{
+	out := run.Intent{
 		Command:            c,
 		Operation:          check.Rotate,
 		Remove:             run.Removal{KeepWorkers: true},
@@ -25,6 +25,10 @@ func Intent(c command.Command) run.Intent {
 		OverwritesCAs:      c == command.Revoke || c == command.RecoverCerts, // The hosts may be what is wrong.
 		IgnoresAddonHealth: c == command.Revoke,
 	}
+	if c == command.Revoke || c == command.RecoverCerts {
+		out.Addons = run.KeepAddons
+	}
+	return out
 }
 
 // inputs returns the hook that changes the keys before a run plans. turn may be nil.
