@@ -29,6 +29,13 @@ func leaveWaves(now cluster.Departure) func(*cluster.Model) ([]engine.Wave, erro
 				waves = append(waves, WithoutMember(l.Host))
 			}
 		}
+		for _, h := range c.EvictedMembers() {
+			if now == cluster.Early {
+				wave := WithoutMember(h)
+				wave.Why = "the host is down, and does not receive the new keys"
+				waves = append(waves, wave)
+			}
+		}
 		for _, l := range c.LeaveOrder(now) {
 			waves = append(waves, leave(c, l)...)
 		}

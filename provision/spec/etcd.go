@@ -28,7 +28,7 @@ func (v *validator) checkEtcdHosts() {
 	case provider.SSH == nil && v.isSet(hosts):
 		v.add(hosts, "is supported only with the ssh provider", remedy.Do("set spec.etcd.replicas instead"))
 	case v.isSet(hosts):
-		v.checkMembers(hosts, len(v.c.Spec.Etcd.Hosts), "etcd hosts", true)
+		v.checkMembers(hosts, len(v.c.Spec.Etcd.Hosts), "etcd hosts")
 	}
 	for i, h := range v.c.Spec.Etcd.Hosts {
 		if len(h.Labels) > 0 {
@@ -43,16 +43,17 @@ func (v *validator) checkEtcdHosts() {
 	v.checkExternalEtcd(path)
 }
 
-// checkMembers checks how many hosts there are that run etcd.
-func (v *validator) checkMembers(path *field.Path, n int, what string, runEtcd bool) {
-	if n == 1 || n == 3 || n == 5 {
-		return
+// checkMembers checks the number of control-plane or etcd hosts. Only a plan can tell whether an even number results from
+// the removal of a failed host.
+func (v *validator) checkMembers(path *field.Path, n int, what string) {
+	switch n {
+	case 1, 3, 5:
+	case 2, 4:
+		v.warn(path, fmt.Sprintf("has %d %s, which is allowed only after the removal of a failed host", n, what), remedy.Do("list 1, 3 or 5 hosts"))
+		v.c.Warnings[len(v.c.Warnings)-1].Check = "host-count"
+	default:
+		v.add(path, "must have 1, 3 or 5 "+what+", got "+strconv.Itoa(n), nil)
 	}
-	message := "must have 1, 3 or 5 " + what + ", got " + strconv.Itoa(n)
-	if n > 0 && n%2 == 0 && runEtcd {
-		message += ": an even number of etcd members adds no fault tolerance"
-	}
-	v.add(path, message, nil)
 }
 
 // checkExternalEtcd refuses what is for members that this program runs.

@@ -12,13 +12,11 @@ const externalEtcd = "  etcd: {external: {endpoints: ['https://etcd.example.com:
 func TestWhereEtcdRuns(t *testing.T) {
 	listed := ssh("name: a, address: 192.0.2.1")
 	check(t, cases{
-		"counted":          {local("  etcd: {replicas: 3}\n"), nil},
-		"counted over ssh": {listed + "  etcd: {replicas: 3}\n", []string{"10: spec.etcd.replicas: is not supported with the ssh provider; list the hosts in spec.etcd.hosts instead"}},
-		"listed":           {listed + "  etcd: {hosts: [{name: e, address: 192.0.2.9}]}\n", nil},
-		"two": {listed + "  etcd: {hosts: [{name: e, address: 192.0.2.9}, {name: f, address: 192.0.2.8}]}\n",
-			[]string{"10: spec.etcd.hosts: must have 1, 3 or 5 etcd hosts, got 2: an even number of etcd members adds no fault tolerance"}},
-		"two control planes without members": {ssh("name: a, address: 192.0.2.1", "name: b, address: 192.0.2.2") + externalEtcd,
-			[]string{"8: spec.controlPlane.hosts: must have 1, 3 or 5 control planes, got 2"}},
+		"counted":                            {local("  etcd: {replicas: 3}\n"), nil},
+		"counted over ssh":                   {listed + "  etcd: {replicas: 3}\n", []string{"10: spec.etcd.replicas: is not supported with the ssh provider; list the hosts in spec.etcd.hosts instead"}},
+		"listed":                             {listed + "  etcd: {hosts: [{name: e, address: 192.0.2.9}]}\n", nil},
+		"two":                                {listed + "  etcd: {hosts: [{name: e, address: 192.0.2.9}, {name: f, address: 192.0.2.8}]}\n", nil},
+		"two control planes without members": {ssh("name: a, address: 192.0.2.1", "name: b, address: 192.0.2.2") + externalEtcd, nil},
 		"listed of local hosts": {local("  etcd: {hosts: [{name: e, address: 192.0.2.9}]}\n"),
 			[]string{"9: spec.etcd.hosts: is supported only with the ssh provider; set spec.etcd.replicas instead"}},
 		"with labels of a node": {listed + "  etcd: {hosts: [{name: e, address: 192.0.2.9, labels: {a: b}}]}\n",

@@ -267,7 +267,7 @@ func (v *validator) checkListed() {
 	if v.isSet(cp.Child("replicas")) {
 		v.add(cp.Child("replicas"), message, suggestion)
 	} else {
-		v.checkMembers(cp.Child("hosts"), len(v.c.Spec.ControlPlane.Hosts), "control planes", len(v.c.Spec.Etcd.Hosts) == 0 && v.c.Spec.Etcd.External == nil)
+		v.checkMembers(cp.Child("hosts"), len(v.c.Spec.ControlPlane.Hosts), "control planes")
 	}
 	for i := range v.c.Spec.Workers {
 		pool := at("workers").Index(i)

@@ -156,7 +156,7 @@ func TestRevocationFailsWhileAnUnknownAPIServerAcceptsTheCredential(t *testing.T
 func TestRefusedRevocationSaysThatItHasNotStarted(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach(three + " w-1")
-		s.Inflict(history.PowerOff, "cp-1")
+		s.Inflict(history.LoseLogin, "cp-1")
 		s.Pass(time.Minute)
 		requireUnsaid(t, s.exits(4, "certs revoke SPEC --leaked kubeconfig --yes",
 			"the revocation has not started, so the leaked credential still works; to try again: clusterctl certs revoke cluster.yaml --leaked kubeconfig"), "has not finished")

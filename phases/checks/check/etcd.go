@@ -76,9 +76,12 @@ func slowEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
 	return slices.Concat(found...)
 }
 
-// singleMember warns that etcd has no redundancy.
-func singleMember(_ context.Context, e *engine.Env) []finding.Finding {
+// faultTolerance warns if etcd cannot lose a member.
+func faultTolerance(_ context.Context, e *engine.Env) []finding.Finding {
 	members := e.Cluster.Inventory.Members()
+	if len(members) == 2 {
+		return []finding.Finding{e.Cluster.TwoMembers()}
+	}
 	if len(members) != 1 {
 		return nil
 	}

@@ -24,12 +24,12 @@ func TestMachinesThatTheSpecWantsOtherwiseAreReplacedOneByOne(t *testing.T) {
 
 func TestAnEtcdOfOneMemberIsNamed(t *testing.T) {
 	e := withPolicy(spec.Network{})
-	found := singleMember(t.Context(), e)
+	found := faultTolerance(t.Context(), e)
 	if len(found) != 1 || found[0].Message != "etcd has 1 member and no fault tolerance" || found[0].Remedy.String() != "run etcd on three hosts for high availability (docs/guides/scaling.md)" {
 		t.Errorf("found %+v", found)
 	}
 	e.Cluster.Inventory.Hosts = slices.Repeat(e.Cluster.Inventory.Hosts, 3)
-	if found := singleMember(t.Context(), e); len(found) > 0 {
+	if found := faultTolerance(t.Context(), e); len(found) > 0 {
 		t.Errorf("found %+v", found)
 	}
 }

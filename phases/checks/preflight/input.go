@@ -15,8 +15,9 @@ func InputOf(c *cluster.Model, seen cluster.Snapshot, skipped []string) Input {
 	for _, h := range inv.Hosts {
 		masks[h.Name] = c.Adoption.Host(h.Name).Masks
 	}
+	excluded := slices.Concat(skipped, c.KnownIsolated, c.Evicted)
 	inv.Hosts = slices.DeleteFunc(c.Awake(inv.Hosts), func(h inventory.Host) bool {
-		return c.Hosts[h.Name].Condition.Absent() || taken[h.Name] || slices.Contains(skipped, h.Name) || slices.Contains(c.KnownIsolated, h.Name)
+		return c.Hosts[h.Name].Condition.Absent() || taken[h.Name] || slices.Contains(excluded, h.Name)
 	})
 	return Input{
 		Spec:            c.Spec,

@@ -170,6 +170,9 @@ func Read(ctx context.Context, e *engine.Env, seen cluster.Snapshot, stored *pki
 	awake := c.Awake(c.Inventory.Hosts)
 	s.Hosts = make([]Host, len(awake))
 	s.Standby, s.Warnings = Standby(c, s.At)
+	if len(c.Inventory.Members()) == 2 {
+		s.Warnings = append(s.Warnings, c.TwoMembers())
+	}
 	s.Problems = append(s.Problems, stuckScaleDowns(c)...)
 	planes, members := c.Inventory.ControlPlanes(), memberNames(e)
 	s.Etcd, s.API = make([]Member, len(members)), make([]Server, len(planes))

@@ -123,7 +123,7 @@ func (c *Model) MayNeedRestore() bool {
 // IfLost returns what to do if the machine of a host is permanently lost. A member can be replaced only with a quorum.
 func (c *Model) IfLost(h inventory.Host) *remedy.Repair {
 	provisioned, etcd := c.Spec.Spec.Provider.MakesHosts(), c.Etcd.Condition
-	replaceable := !c.Inventory.RunsEtcd(h) || !etcd.Unavailable()
+	replaceable := !c.Inventory.RunsEtcd(h) || !etcd.Unavailable() || etcd == EtcdExpired && c.hasWorkingMajority()
 	switch {
 	case replaceable && provisioned:
 		return remedy.ReplaceHost(remedy.Do("if the machine is permanently lost"), c.Spec.Path, h.Name)

@@ -56,11 +56,14 @@ type Request struct {
 	Untouched []string // workers that the run leaves unchanged
 	// KnownIsolated lists the workers that an earlier run of the command has found isolated. They stay excluded.
 	KnownIsolated []string
-	Clean         []string // the hosts named with --allow-remove
-	Revokes       string   // the leaked credential that the run revokes; may be empty
-	RevokedKeys   []string // see state.Identity.LeakedKeys
-	Purge         bool     // delete the data of removed hosts and objects
-	Teardown      bool     // remove the whole cluster
+	// Evicted lists the dead control-plane and etcd hosts that the command takes out of etcd. They stay in the spec, and
+	// stay excluded even if they return during the command.
+	Evicted     []string
+	Clean       []string // the hosts named with --allow-remove
+	Revokes     string   // the leaked credential that the run revokes; may be empty
+	RevokedKeys []string // see state.Identity.LeakedKeys
+	Purge       bool     // delete the data of removed hosts and objects
+	Teardown    bool     // remove the whole cluster
 	// KeepsAddons leaves the spec's own add-ons and spec.access as they are in the cluster. Desired then lacks them, so no API
 	// object counts as obsolete.
 	KeepsAddons bool

@@ -238,6 +238,9 @@ func (e *OlderError) ExitCode() int { return 5 }
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Model) regainQuorum() remedy.Steps {
+	if c.Etcd.Condition == EtcdExpired {
+		return remedy.Do("renew the members' expired certificates first").Run("clusterctl", "certs", "recover", c.Spec.Path)
+	}
 	if l := c.Etcd.Members; l.Alive() >= l.Quorum() {
 		return remedy.Do("repair or replace the etcd members that do not respond first")
 	}

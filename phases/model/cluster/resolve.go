@@ -25,6 +25,7 @@ func Resolve(desired Desired, snapshot Snapshot, request Request) (*Model, error
 	c.resolveNodes(snapshot)
 	c.resolveConditions(snapshot)
 	c.Etcd.Condition = c.etcdCondition(snapshot)
+	c.postponeJoins()
 	c.deferRemovals()
 	c.resolveAgent(snapshot)
 	return c, nil
@@ -112,7 +113,7 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 	for _, name := range c.Untouched {
 		c.update(name, func(s *HostStatus) { s.Scope = max(s.Scope, Untouched) })
 	}
-	for _, name := range c.KnownIsolated {
+	for _, name := range slices.Concat(c.KnownIsolated, c.Evicted) {
 		c.update(name, func(s *HostStatus) { s.Scope = Excluded })
 	}
 }

@@ -5,13 +5,15 @@ import (
 
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/storage/state"
+	"clusterctl/provision/inventory"
 )
 
-// restoring is the identity of the etcd cluster that begins with a backup: its members are the spec's control planes.
+// restoring is the identity of the etcd cluster that begins with a backup: its members are the spec's, except for evicted hosts.
 // One that was cut off is continued, unless the spec has other control planes since.
 func restoring(id state.Identity, src Sources, token string) state.Identity {
-	begun := id.Restore
-	if begun != nil && begun.SHA256 == src.Backup.SHA256 && slices.Equal(cluster.Founders(cluster.Founding(id.EtcdToken, src.Inventory)), id.EtcdMembers) {
+	begun, founders := id.Restore, src.Inventory
+	founders.Hosts = slices.DeleteFunc(slices.Clone(founders.Hosts), func(h inventory.Host) bool { return slices.Contains(src.Request.Evicted, h.Name) })
+	if begun != nil && begun.SHA256 == src.Backup.SHA256 && slices.Equal(cluster.Founders(cluster.Founding(id.EtcdToken, founders)), id.EtcdMembers) {
 		return id
 	}
 	next := &state.Restore{
@@ -22,7 +24,7 @@ func restoring(id state.Identity, src Sources, token string) state.Identity {
 	if begun != nil {
 		next.Former, next.Token, next.Members = append(next.Former, begun.Former...), begun.Token, begun.Members
 	}
-	now := cluster.Founding(token+"-"+next.ID, src.Inventory) // another token than the former one: members of both never mix
+	now := cluster.Founding(token+"-"+next.ID, founders) // another token than the former one: members of both never mix
 	id.EtcdToken, id.EtcdMembers, id.EtcdClusterID, id.Restore = now.EtcdToken, cluster.Founders(now), now.EtcdClusterID, next
 	return id
 }

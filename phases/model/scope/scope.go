@@ -18,6 +18,8 @@ const (
 	Skip    Rule = "skip"    // it continues without the host, and fails at the end
 	Omit    Rule = "omit"    // it continues without the host, and succeeds
 	Refuse  Rule = "refuse"  // it stops before its first change
+	// Evict is for a dead server: the command takes it out of etcd, and then treats it like an unreachable worker.
+	Evict Rule = "evict"
 )
 
 // Excludes reports whether a command continues without the host.
@@ -35,21 +37,22 @@ type Row struct {
 	Command        command.Command
 	Worker, Server Rules
 	FailingWorker  Rule // for a worker that fails a host check
+	DeadServer     Rule // for a host of cluster.Model.DeadMinority
 }
 
 // Table lists the commands that apply a runbook to all hosts. Other commands use the row of up.
 func Table() []Row {
 	refuse := Rules{Refuse, Refuse}
 	return []Row{
-		{command.Up, Rules{Skip, Skip}, refuse, Refuse},
-		{Create, refuse, refuse, Refuse},
-		{command.RotateCertificates, Rules{Skip, Include}, Rules{Refuse, Include}, Refuse}, // It waits for no health check.
-		{command.RotateKeys, Rules{Skip, Refuse}, refuse, Refuse},
-		{command.Revoke, Rules{Omit, Omit}, refuse, Omit},
-		{command.RecoverCerts, Rules{Skip, Skip}, refuse, Skip},
-		{command.RecoverState, Rules{Omit, Omit}, refuse, Omit}, // Workers use none of the CAs that it replaces.
-		{command.Replace, Rules{Skip, Skip}, refuse, Skip},
-		{command.Restore, Rules{Skip, Skip}, refuse, Skip},
+		{command.Up, Rules{Skip, Skip}, refuse, Refuse, Skip},
+		{Create, refuse, refuse, Refuse, Refuse},
+		{command.RotateCertificates, Rules{Skip, Include}, Rules{Refuse, Include}, Refuse, Skip}, // It waits for no health check.
+		{command.RotateKeys, Rules{Skip, Refuse}, refuse, Refuse, Refuse},
+		{command.Revoke, Rules{Omit, Omit}, refuse, Omit, Evict},
+		{command.RecoverCerts, Rules{Skip, Skip}, refuse, Skip, Skip},
+		{command.RecoverState, Rules{Omit, Omit}, refuse, Omit, Refuse}, // Workers use none of the CAs that it replaces.
+		{command.Replace, Rules{Skip, Skip}, refuse, Skip, Skip},
+		{command.Restore, Rules{Skip, Skip}, refuse, Skip, Evict},
 	}
 }
 

@@ -47,7 +47,7 @@ func ConnectTo(ctx context.Context, s session.Session, intent Intent, inv invent
 	}
 	if !intent.FullSurvey {
 		survey.SkipStandby(ctx, r.Env.Clients)
-		r.Env.Use(r.Env.Cluster.Excluding(intent.Isolated...))
+		r.Env.Use(r.Env.Cluster.Excluding(slices.Concat(intent.Isolated, intent.Evicted)...))
 	}
 	err = do(r)
 	if _, refused := errors.AsType[*remedy.RefusedError](err); err != nil && !refused && !errors.Is(err, session.ErrDryRun) && !errors.As(err, new(*finding.Error)) {

@@ -3,6 +3,7 @@ package run
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -93,7 +94,8 @@ func (a availability) apply(batch plan.Batch) string {
 	case a.voters.Len() == 1:
 		return "the only etcd member restarts"
 	}
-	return fmt.Sprintf("etcd loses its quorum while a member is down (%d of %d voting members are running)", a.voters.Intersection(a.members).Len(), a.voters.Len())
+	return fmt.Sprintf("etcd loses its quorum while it restarts on %s (%d of %d voting members are running)",
+		strings.Join(sets.List(restarting[etcdUnit]), ", "), a.voters.Intersection(a.members).Len(), a.voters.Len())
 }
 
 func (a availability) hasQuorum(without sets.Set[string]) bool {

@@ -72,7 +72,7 @@ func TestAPIDowntimeFollowsTheOrderOfThePlan(t *testing.T) {
 		"a scheduler":         {1, 1, inBatches(on(plan.Restart, "kube-scheduler.service", "cp-1")), ""},
 		"three hosts":         {3, 3, inBatches(member, server, on(plan.Restart, apiServerUnit, "cp-2")), ""},
 		"all at once":         {3, 3, inBatches(on(plan.Restart, apiServerUnit, "cp-1", "cp-2", "cp-3")), "all API servers restart at the same time"},
-		"a member is down":    {3, 2, inBatches(member), "etcd loses its quorum while a member is down (2 of 3 voting members are running)"},
+		"a member is down":    {3, 2, inBatches(member), "etcd loses its quorum while it restarts on cp-1 (2 of 3 voting members are running)"},
 		"it is started first": {3, 2, inBatches(on(plan.Start, etcdUnit, "cp-3"), member), ""},
 		"a server is added":   {3, 1, inBatches(on(plan.Start, apiServerUnit, "cp-2"), server), ""},
 		"nothing runs":        {1, 0, inBatches(on(plan.Start, etcdUnit, "cp-1"), on(plan.Start, apiServerUnit, "cp-1")), ""},

@@ -123,7 +123,7 @@ func (r *Run) planHosts(ctx context.Context, checks Checks) error {
 
 // evaluate plans from a survey, and runs the host checks and the cluster checks.
 func (r *Run) evaluate(ctx context.Context, seen cluster.Snapshot, checks Checks) error {
-	if err := r.planSteps(seen); err != nil || r.refuseKubeadm() {
+	if err := r.planWithoutDeadServers(seen); err != nil || r.refuseKubeadm() {
 		return err
 	}
 	if err := r.excludeIsolated(); err != nil {

@@ -50,6 +50,7 @@ type Intent struct {
 	Untouched  func(inventory.Host) bool // selects the workers that stay unchanged; may be nil
 	Skip       []string                  // the workers that the run treats as down
 	Isolated   []string                  // see cluster.Request.KnownIsolated
+	Evicted    []string                  // see cluster.Request.Evicted
 	Deferral   *cluster.Deferral         // leaves the spec's removals and upgrades pending; may be nil
 
 	keepDefaults bool // the defaults that affect workloads stay pending
@@ -152,7 +153,7 @@ func (i Intent) defaults() release.Defaults {
 // request returns what the model must know about the intent.
 func (i Intent) request(inv inventory.Inventory) cluster.Request {
 	out := cluster.Request{Clean: i.Remove.Allow, Purge: i.Remove.Purge, KnownIsolated: i.Isolated, Defaults: i.defaults(), Deferral: i.Deferral}
-	out.KeepsAddons = i.Addons == KeepAddons
+	out.Evicted, out.KeepsAddons = i.Evicted, i.Addons == KeepAddons
 	for _, h := range inv.Hosts {
 		if i.Untouched != nil && i.Untouched(h) {
 			out.Untouched = append(out.Untouched, h.Name)

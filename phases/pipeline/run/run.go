@@ -42,7 +42,7 @@ type Run struct {
 	Findings   []finding.Finding
 	Refusals   []finding.Finding
 	Notes      remedy.Problems
-	Skipped    []error  // why the run continues without some workers
+	Skipped    []error  // why the run continues without some hosts
 	Isolated   []string // those of them that the run has found isolated
 	// ForcedUpgrade says why a run with a deferral cannot keep the running versions. It is nil if it can.
 	ForcedUpgrade error
@@ -61,6 +61,7 @@ type Run struct {
 	detached    []session.Action
 	later       *session.Impact // see Hooks.Later; may be nil
 	unreached   bool            // no host is reachable, so only the infrastructure is planned
+	needsAll    bool            // the plan is unsafe without the dead servers
 	fresh       bool            // the run creates the cluster
 	changed     bool            // the run has begun to apply steps
 	backedUp    bool            // the run has taken an etcd snapshot before its changes

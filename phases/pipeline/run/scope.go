@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // RuleFor returns how the run treats a host.
@@ -22,6 +23,13 @@ func (r *Run) RuleFor(h inventory.Host) scope.Rule {
 	row := cmp.Or(r.Intent.ScopeRow, r.Intent.Command)
 	if r.fresh {
 		row = scope.Create
+	}
+	switch dead := scope.RowFor(row).DeadServer; {
+	case h.Role == inventory.Worker:
+	case slices.Contains(r.Intent.Evicted, h.Name):
+		return scope.RowFor(row).Worker.Unreachable
+	case dead == scope.Skip && !r.needsAll && !r.Intent.Diagnostic && slices.Contains(r.Env.Cluster.DeadMinority(), h.Name):
+		return dead
 	}
 	return scope.RuleFor(row, h.Role, r.Condition(h.Name))
 }
@@ -42,7 +50,13 @@ func (r *Run) exclude(hosts []inventory.Host) (names []string) {
 		}
 		s := r.Env.Cluster.Hosts[h.Name]
 		why := s.Evidence
-		if s.Condition == cluster.Isolated { // It has the exit code of a host that is down.
+		switch evicted := slices.Contains(r.Intent.Evicted, h.Name); {
+		case evicted && r.RuleFor(h) == scope.Omit: // The workflow reports it.
+			continue
+		case evicted:
+			why = &host.UnreachableError{Host: h.Name, Addr: h.Address.String(), Err: errors.New("the host was down when the command started"),
+				Remedy: remedy.Do("when it is back, or its machine is replaced").Run("clusterctl", "replace", r.Spec.Path, h.Name)}
+		case s.Condition == cluster.Isolated: // It has the exit code of a host that is down.
 			why = &host.UnreachableError{Host: h.Name, Addr: h.Address.String(), Err: why}
 			r.Notef("this run skips %s, because %v", h.Name, s.Evidence)
 		}
@@ -54,12 +68,13 @@ func (r *Run) exclude(hosts []inventory.Host) (names []string) {
 	return names
 }
 
-// excludeUnreachable applies the table to the hosts whose probe failed, and to those that the command knows to be isolated.
+// excludeUnreachable applies the table to the hosts whose probe failed, and to those that the command has isolated or evicted.
 func (r *Run) excludeUnreachable() {
 	c := r.Env.Cluster
 	r.Skipped = nil
 	r.exclude(slices.DeleteFunc(slices.Clone(c.Inventory.Hosts), func(h inventory.Host) bool {
-		return slices.Contains(r.Intent.Skip, h.Name) || !c.Hosts[h.Name].Condition.Unreachable() && !slices.Contains(c.KnownIsolated, h.Name)
+		known := slices.Contains(c.KnownIsolated, h.Name) || slices.Contains(c.Evicted, h.Name)
+		return slices.Contains(r.Intent.Skip, h.Name) || !c.Hosts[h.Name].Condition.Unreachable() && !known
 	}))
 }
 

@@ -51,7 +51,7 @@ func addDataLoss(r *run.Run, impact *session.Impact) {
 func specIntent(first *run.Run) run.Intent {
 	out := baseIntent(first.Isolated)
 	out.Operation, out.Confirmed = check.AfterRestore, true
-	out.Addons = run.ApplyValidAddons
+	out.Addons, out.Evicted = run.ApplyValidAddons, first.Intent.Evicted
 	out.Inputs = func(src *inputs.Sources) { src.Keep = true }                       // It must not need an input that the first run could do without.
 	out.Policy.Older = first.Path.Restored                                           // The bundle of the backup's version may have an older container runtime.
 	out.Impact = func(_ *run.Run, impact *session.Impact) { impact.OfContent = nil } // Any file or object may differ.

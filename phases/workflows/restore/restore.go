@@ -5,7 +5,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
+	"clusterctl/components/balancer"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/checks/preflight"
@@ -119,7 +122,7 @@ func planData(ctx context.Context, s session.Session, kept backup.Kept, options 
 	}
 	intent := dataIntent(s, snapshot, keys)
 	intent.Policy.Backup = backup.Version(kept)
-	r, err := run.Inspect(ctx, s, intent, check.Plan)
+	r, err := inspectEvicting(ctx, s, intent)
 	if err != nil {
 		for _, note := range keys.Notes[1:] { // The first note is the age of the backup. The others say where its keys are.
 			s.Warnf("backup", "%s", note)
@@ -134,6 +137,27 @@ func planData(ctx context.Context, s session.Session, kept backup.Kept, options 
 		r.Findings = append(r.Findings, preflight.Covered(l.Host.Name, r.Observed.Reports[l.Host.Name].CoveringMount)...)
 	}
 	return r, nil
+}
+
+// inspectEvicting plans the first run without a dead minority of servers. Such a host returns with the previous data, so the
+// API servers must reach etcd through the balancer, which avoids a member without a leader.
+func inspectEvicting(ctx context.Context, s session.Session, intent run.Intent) (*run.Run, error) {
+	r, err := run.Inspect(ctx, s, intent, check.Plan)
+	if err != nil {
+		return nil, err
+	}
+	c := r.Model()
+	if intent.Evicted = c.DeadMinority(); len(intent.Evicted) == 0 {
+		return r, nil
+	}
+	dead := strings.Join(intent.Evicted, ", ")
+	if len(c.Inventory.Members()) > 1 && !balancer.BalancesEtcd(c.Node(c.Inventory.ControlPlanes()[0])) {
+		r.Note(remedy.Problemf("the bundle is too old for a restore that skips %s", dead).With(remedy.Do("to restore without these hosts, remove them from the spec")))
+		return r, nil
+	}
+	r.Close()
+	intent.Notes = append(slices.Clip(intent.Notes), remedy.Problemf("these hosts are down, and will not be members of the restored etcd cluster: %s", dead))
+	return run.Inspect(ctx, s, intent, check.Plan)
 }
 
 // encryptionKeys returns the key change that lets the API servers decrypt the Secrets in the backup. It asks the control

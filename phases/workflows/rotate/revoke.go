@@ -31,8 +31,9 @@ import (
 // leakedState is the value of --leaked that covers the SSH keys.
 const leakedState = "state"
 
-// Revoke replaces the materials behind a leaked credential. It completes without unreachable workers, and without the
-// pods that it cannot restart. Until it has completed, the state records that the credential may still work.
+// Revoke replaces the materials behind a leaked credential. It completes without unreachable workers, a dead minority
+// of servers, and the pods that it cannot restart. Until it has completed, the state records that the credential may
+// still work.
 func Revoke(ctx context.Context, s session.Session, leaked string, materials []pki.Material) (*run.Result, error) {
 	stored, err := s.Keys()
 	if err != nil {
@@ -45,6 +46,9 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	w.intent.Isolated = w.awaitIsolatedWorkers(ctx)
 	w.leaked, w.LoginKey.Leaked = leaked, leaked == leakedState
 	if materials, err = lockingOutRemovedServers(s, materials); err != nil {
+		return nil, err
+	}
+	if materials, err = w.evictingDeadServers(ctx, stored, materials); err != nil {
 		return nil, err
 	}
 	if materials, err = w.stages.Managed(materials); err != nil {
@@ -126,6 +130,27 @@ func lockingOutRemovedServers(s session.Session, materials []pki.Material) ([]pk
 		return append(slices.Clone(materials), etcdCA), nil
 	}
 	return materials, err
+}
+
+// evictingDeadServers lets the revocation continue without a dead minority of servers. It adds the etcd CA for a dead control
+// plane, whose API server would otherwise accept the leaked credential when it returns. An external etcd offers no such lock.
+func (w *Workflow) evictingDeadServers(ctx context.Context, stored *pki.Secrets, materials []pki.Material) ([]pki.Material, error) {
+	id, _, err := w.State.Identity()
+	if err != nil || w.Spec.Spec.Etcd.External != nil {
+		return materials, err
+	}
+	w.intent.Evicted = run.DeadMinority(ctx, w.Session, w.intent)
+	hosts, _, err := w.State.Inventory()
+	planes := slices.DeleteFunc(inventory.Inventory{Hosts: hosts.ControlPlanes()}.Names(), func(name string) bool { return !slices.Contains(w.intent.Evicted, name) })
+	resumes := slices.Contains(id.Leaked, w.leaked) && stored.Stage(etcdCA) != pki.Idle // The host may have returned since.
+	if slices.Contains(materials, etcdCA) || len(planes) == 0 && !resumes {
+		return materials, err
+	}
+	if len(planes) > 0 {
+		w.Warnf("certificates", "these control-plane hosts are down, and would accept the leaked credential when they return: %s; "+
+			"the command also replaces the etcd CA, which ends their access to the cluster's data", strings.Join(planes, ", "))
+	}
+	return append(slices.Clone(materials), etcdCA), err
 }
 
 // leakedKeys are the IDs of the keys that a revocation must drop.
@@ -286,10 +311,14 @@ func (w *Workflow) explainFailure(ctx context.Context, err error) error {
 		remedy.Do("to try again").Run("clusterctl", "certs", "revoke", w.Spec.Path, "--leaked", w.leaked)))
 }
 
-// closeRevocation records that the credential no longer works, and names the workers that are locked out.
+// closeRevocation records that the credential no longer works, and names the hosts that are locked out.
 func (w *Workflow) closeRevocation() error {
 	for _, name := range slices.Sorted(slices.Values(w.omitted)) {
 		w.Advise("certificates", remedy.Problemf("%s was unreachable or isolated, and cannot rejoin the cluster with its old certificates", name).With(remedy.Do("when the host is back, run").Run("clusterctl", "up", w.Spec.Path)))
+	}
+	for _, name := range w.intent.Evicted {
+		w.Advise("certificates", remedy.Problemf("%s was down and is locked out, so the cluster tolerates one failure fewer", name).
+			With(remedy.Do("when the host is back, or its machine is replaced, run").Run("clusterctl", "up", w.Spec.Path)))
 	}
 	id, _, err := w.State.Identity()
 	if err != nil {

@@ -39,7 +39,7 @@ func (w *Workflow) refuseStrangers(ctx context.Context) error {
 // awaitNewCertificates waits until every component serves the certificate in its file, and then judges all certificates.
 func (w *Workflow) awaitNewCertificates(ctx context.Context) error {
 	intent := w.intent
-	intent.Isolated = slices.Concat(intent.Isolated, w.omitted) // These workers still have their old certificates.
+	intent.Isolated = slices.Concat(intent.Isolated, w.omitted, intent.Evicted) // These hosts still have their old certificates.
 	checker, err := troubleshoot.NewCertificateChecker(ctx, w.Session, intent, 0)
 	if err != nil {
 		return err
