@@ -70,6 +70,7 @@ func (p *Player) events(arg string) map[string]func() {
 		"delete":          func() { p.deleteObject(arg) },
 		"break-network":   func() { p.breakNetwork(arg) },
 		"move":            func() { p.move(arg) },
+		"emergency":       func() { p.emergency(arg) },
 		"heal":            p.heal,
 		"settle":          p.settle,
 		"months":          func() { p.changes++; p.Pass(100 * 24 * time.Hour) },

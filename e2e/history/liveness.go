@@ -52,8 +52,9 @@ func (p *Player) actLively(action string) {
 		p.broken("each command succeeds on a healthy cluster", fmt.Sprintf("%s, exit code %d", action, p.last.Code))
 	}
 	p.checkOutdatedState(action, interrupted)
+	evicts := name == "revoke" && slices.ContainsFunc(slices.Concat(p.spec.planes, p.spec.etcd), func(h string) bool { return p.faults[h] != "" }) // Only up readmits the host.
 	unchanged := judged && !changed && p.last.Code != 0 && slices.Contains(keepSpec, name)
-	p.unsettled = p.unsettled || !unchanged && (interrupted || p.last.Code != 0 || !slices.Contains(keepSettled, name))
+	p.unsettled = p.unsettled || !unchanged && (interrupted || p.last.Code != 0 || !slices.Contains(keepSettled, name) || evicts)
 	if !judged || p.last.Code == 0 {
 		return
 	}
@@ -63,7 +64,7 @@ func (p *Player) actLively(action string) {
 		verdict += p.last.Stdout
 	}
 	switch {
-	case action == "job:backup" || name == "revoke" && slices.Contains(Workers, bad):
+	case action == "job:backup" || name == "revoke" && (slices.Contains(Workers, bad) || p.faults[bad] == PowerOff):
 		p.broken("backups and revocations succeed under a tolerated fault", detail)
 	case action == "remove:"+bad && bad != volumeHost || name == "shrink" && slices.Contains(p.layout.voters, bad) && !slices.Contains(*p.spec.members(), bad):
 		p.broken("the removal of the faulty host succeeds", detail)

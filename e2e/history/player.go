@@ -59,6 +59,7 @@ type settings struct {
 	maxPods         int
 	allowRemove     bool // the spec consents to the removal of the other members
 	schedulable     bool // the control planes run the tenant
+	missingManifest bool // an add-on names a file that does not exist
 }
 
 // Play fails the test with a message that starts with "invariant: " when one is broken.
@@ -124,6 +125,10 @@ func (p *Player) edit(change func(*settings)) {
 	if p.spec.emulate {
 		more += "  upgradePolicy: {emulate: true}\n"
 	}
+	manifests := ""
+	if p.spec.missingManifest {
+		manifests = ", manifests: [{name: missing, path: missing.yaml}]"
+	}
 	if p.spec.allowRemove {
 		more += "  allowRemove: [" + strings.Join(without(p.layout.voters, *p.spec.members()...), ", ") + "]\n"
 	}
@@ -133,10 +138,10 @@ metadata: {name: %s}
 spec:
   kubernetes: {version: %s, kubeletConfig: {maxPods: %d}}
   provider: {ssh: {%s}}
-  addons: {metrics: none}
+  addons: {metrics: none%s}
   controlPlane: {schedulable: %t, hosts: [%s]}
   workers: [{name: default, hosts: [%s]}]
-%s`, p.Name, p.spec.version, p.spec.maxPods, p.Login, p.spec.schedulable, hosts(p.spec.planes), hosts(p.spec.workers), more), 0o600))
+%s`, p.Name, p.spec.version, p.spec.maxPods, p.Login, manifests, p.spec.schedulable, hosts(p.spec.planes), hosts(p.spec.workers), more), 0o600))
 }
 
 // cli runs a command, in which SPEC stands for the spec.

@@ -10,6 +10,7 @@ import (
 const syntax = `  grow|add(:WORKER)?|shrink:MEMBER|remove:WORKER
   up|configure|upgrade(:HOST)?|emulate|undo-upgrade
   job:(certificates|repair|backup)|hourly-backup|restore|repair
+  emergency:(revoke|renew|backup|replace)
   rotate:(etcd|cluster|front-proxy|service-account-key|encryption-key)|(finish|undo)-rotation|revoke:(kubeconfig|state)
   (reboot|replace|power-off|destroy|lose-login|partition):HOST|heal|settle
   restart:(kubelet|flanneld|containerd|kube-proxy|clusterctl-balancer):HOST|delete:(HOST|dns-(deployment|service|config|account))
@@ -26,6 +27,7 @@ shrink goes from five members to three, or from three to one
 ACTION@N kills the command at step N, and ACTION@N:OTHER lets another action happen there
 emulate starts a reversible upgrade, which undo-upgrade rolls back and upgrade finalizes
 repair follows doctor's steps, and heal ends the faults, except that a destroyed machine never returns
+emergency requires its command to finish despite the faults, a bare pod, a Job and a missing manifest, if need be by its own advice
 settle ends the faults, requires doctor's steps to repair the cluster, and adds all machines to it
 delete removes a host's Node or a part of cluster DNS; break-network and move need real hosts`
 

@@ -210,7 +210,7 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 		Long: "Restores etcd after quorum loss or data loss. All changes since the snapshot are lost, and the API\n" +
 			"is briefly unavailable. Pods that exist in the snapshot keep running. To recover only some deleted\n" +
 			"objects, use \"etcd extract\" instead.\n\n" +
-			"If a control-plane host is permanently lost, first edit the spec to list its replacement.\n\n" +
+			"If half or more of the etcd hosts are lost, first remove or replace them in the spec.\n\n" +
 			"To undo a minor upgrade, set spec.kubernetes.version to the snapshot's version first.\n\n" +
 			"Each etcd host verifies the snapshot before anything is stopped, and keeps its previous data\n" +
 			"directory. To resume after an interruption, run the same command again.\n\n" +

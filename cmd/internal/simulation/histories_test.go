@@ -65,10 +65,17 @@ func TestHistories(t *testing.T) {
 	if badFirst != nil || badLast != nil || first > last {
 		t.Fatal("SEEDS must be a number or FIRST-LAST, such as 1-100")
 	}
-	playSeeds(t, first, last)
+	playSeeds(t, first, last, generate)
 }
 
-func playSeeds(t *testing.T, first, last uint64) {
+// TestEmergenciesFinish plays two short histories for each of the pool's seeds, so that two seeds cover all emergencies.
+func TestEmergenciesFinish(t *testing.T) {
+	const perSeed = 2
+	first, last := resume.Seeds(t)
+	playSeeds(t, first*perSeed, (last+1)*perSeed-1, history.WithEmergency)
+}
+
+func playSeeds(t *testing.T, first, last uint64, generate func(uint64) []string) {
 	var mu sync.Mutex
 	var total history.Effects
 	t.Cleanup(func() { t.Log(total.Summary()) })
@@ -231,6 +238,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 func TestHistorySyntax(t *testing.T) {
 	for seed := range uint64(1000) {
 		must(t, history.Validate(history.WithNetworkFaults(seed, generate(seed))))
+		must(t, history.Validate(history.WithEmergency(seed)))
 	}
 	for _, actions := range []string{"grow", "found:3 backup", "found:3 replace:nosuch", "found:1 grow@x", "found:1 up@3:explode"} {
 		if history.Validate(strings.Fields(actions)) == nil {

@@ -18,7 +18,7 @@ import (
 
 // baseIntent returns what all runs of a replacement have in common.
 func baseIntent(c command.Command, allowRemove []string) run.Intent {
-	return run.Intent{Command: c, Deferral: &cluster.Deferral{}, Remove: run.Removal{Allow: allowRemove}}
+	return run.Intent{Command: c, Deferral: &cluster.Deferral{}, Remove: run.Removal{Allow: allowRemove}, Addons: run.ApplyValidAddons}
 }
 
 // recording returns the hook that saves the progress of a rolling replacement.
