@@ -1,8 +1,6 @@
 package simulation
 
 import (
-	"encoding/json"
-	"slices"
 	"testing"
 	"time"
 
@@ -74,11 +72,7 @@ func TestOnlyAFailureLeadsToTwoMembers(t *testing.T) {
 		s.requireUnchanged(3, "up --yes", "--allow-remove cp-1")
 		s.exits(0, "up --yes --allow-remove cp-1")
 		s.requireMembers("cp-2 cp-3")
-		var status struct{ Warnings []struct{ Code string } }
-		must(t, json.Unmarshal([]byte(s.exits(0, "status -o json").Stdout), &status))
-		if !slices.ContainsFunc(status.Warnings, func(w struct{ Code string }) bool { return w.Code == "etcd-redundancy" }) {
-			t.Errorf("status has the warnings %v", status.Warnings)
-		}
+		s.exits(0, "status", "no fault tolerance")
 		s.exits(0, "plan --detailed-exitcode")
 		s.exits(0, revokeKubeconfig)
 		s.reach("cp-2 cp-3 cp-4 w-1")
@@ -196,7 +190,7 @@ func TestExpiredMembersAreRenewedBeforeAReplacement(t *testing.T) {
 		s.addresses["cp-1"] = s.Add("spare")
 		s.layOut(three + " w-1")
 		s.requireUnchanged(3, "replace SPEC cp-1 --yes", "clusterctl certs recover")
-		s.exits(3, "certs recover --yes", "clusterctl replace cluster.yaml cp-1")
+		s.exits(1, "certs recover --yes", "clusterctl replace cluster.yaml cp-1")
 		s.exits(0, "replace SPEC cp-1 --yes")
 		s.requireMembers(three)
 		s.exits(0, "doctor")

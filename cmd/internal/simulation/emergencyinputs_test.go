@@ -63,7 +63,7 @@ func TestEmergenciesNeedNoBundle(t *testing.T) {
 
 		s.layOut("cp-1 w-1 w-2") // The new worker needs binaries.
 		changes := s.record(`.`)
-		if r := s.run(restoreLatest, nil); r.Code != 3 || len(*changes) > 0 {
+		if r := s.run(restoreLatest, nil); r.Code != 1 || len(*changes) > 0 {
 			t.Errorf("exit code %d after the changes %q:\n%s", r.Code, *changes, tail(r))
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"clusterctl/components/etcd"
@@ -85,7 +86,7 @@ func EtcdReachable(e *engine.Env) []health.Condition {
 			var errs []error
 			for _, address := range etcd.Endpoints(e.Cluster.Node(h)) {
 				u, err := url.Parse(address)
-				if err == nil {
+				if err == nil && !excludesMemberAt(e.Cluster, u.Hostname()) {
 					err = Reach(ctx, e, h.Name, u.Host)
 				}
 				errs = append(errs, err)
@@ -94,6 +95,10 @@ func EtcdReachable(e *engine.Env) []health.Condition {
 		}})
 	}
 	return out
+}
+
+func excludesMemberAt(c *cluster.Model, address string) bool {
+	return slices.ContainsFunc(c.Inventory.Members(), func(h inventory.Host) bool { return h.Address.String() == address && !c.Hosts[h.Name].InScope() })
 }
 
 // EtcdQuorum requires that the host's member, or any other, is healthy.

@@ -54,7 +54,8 @@ func (e *Clients) EtcdEndpoints() ([]etcdapi.Endpoint, etcdapi.Credentials) {
 	cred := etcdapi.Credentials{CA: e.Cluster.Secrets.Trusted(pki.EtcdCA)}
 	var ends []etcdapi.Endpoint
 	for _, h := range e.Cluster.Known().MayHoldEtcd() {
-		if leaf, ok := e.Cluster.Secrets.Leaf(h.Name, pki.APIServerEtcdClient); ok && !e.Cluster.Secrets.AwaitsTrust(pki.EtcdCA, leaf) {
+		_, stays := e.Cluster.Inventory.Get(h.Name) // The certificate of a host that leaves is not renewed.
+		if leaf, ok := e.Cluster.Secrets.Leaf(h.Name, pki.APIServerEtcdClient); ok && (stays || cred.Cert == nil) && !e.Cluster.Secrets.AwaitsTrust(pki.EtcdCA, leaf) {
 			cred.Cert, cred.Key = leaf.CertPEM, leaf.KeyPEM.Reveal()
 		}
 		if e.Cluster.Hosts[h.Name].Superseded {

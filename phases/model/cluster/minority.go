@@ -49,17 +49,13 @@ func (c *Model) EvictedMembers() []inventory.Host {
 	return slices.DeleteFunc(c.Inventory.Members(), func(h inventory.Host) bool { return !slices.Contains(c.Evicted, h.Name) })
 }
 
-// postponeJoins excludes the etcd hosts without data while the members' certificates are expired, because no member can be
-// added before they are renewed. The run then surveys again, and includes these hosts.
-func (c *Model) postponeJoins() {
+// PostponedJoins returns the etcd hosts without data while the members' certificates are expired. No member can be added
+// before these are renewed, so the run excludes the hosts until it surveys again.
+func (c *Model) PostponedJoins() []inventory.Host {
 	if c.Etcd.Condition != EtcdExpired {
-		return
+		return nil
 	}
-	for _, h := range c.Inventory.Members() {
-		if c.Hosts[h.Name].EtcdData == NoData {
-			c.update(h.Name, func(s *HostStatus) { s.Scope = Excluded })
-		}
-	}
+	return c.Where(c.Inventory.Members(), func(s HostStatus) bool { return s.EtcdData == NoData })
 }
 
 // TwoMembers returns the warning for a cluster whose spec has two etcd members.

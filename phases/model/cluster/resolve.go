@@ -25,7 +25,9 @@ func Resolve(desired Desired, snapshot Snapshot, request Request) (*Model, error
 	c.resolveNodes(snapshot)
 	c.resolveConditions(snapshot)
 	c.Etcd.Condition = c.etcdCondition(snapshot)
-	c.postponeJoins()
+	for _, h := range c.PostponedJoins() {
+		c.update(h.Name, func(s *HostStatus) { s.Scope = Excluded })
+	}
 	c.deferRemovals()
 	c.resolveAgent(snapshot)
 	return c, nil

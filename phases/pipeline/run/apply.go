@@ -257,7 +257,10 @@ func (r *Run) walk(ctx context.Context) error {
 			if err := r.ApplyPhases(ctx, r.Planned[:i]); err != nil {
 				return err
 			}
-			if err := r.Recheck(ctx, nil); err != nil {
+			renewed := r.Model().Etcd.Condition == cluster.EtcdExpired
+			if err := r.Recheck(ctx, nil); err != nil && renewed {
+				return remedy.AfterChange("the control plane has new certificates, but the run is not finished", err)
+			} else if err != nil {
 				return err
 			}
 		}

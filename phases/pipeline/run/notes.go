@@ -95,6 +95,9 @@ func (r *Run) noteLeavers() {
 	if err := r.Observed.EtcdError; err != nil {
 		r.Notef("etcd membership was not checked; %v", err)
 	}
+	for _, h := range c.PostponedJoins() {
+		r.Notef("%s can join etcd only after the expired certificates are renewed; the command then shows another plan", h.Name)
+	}
 }
 
 // noteKept names the objects that have left the spec, but stay because they hold data.
