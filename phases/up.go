@@ -5,6 +5,7 @@ package phases
 import (
 	"slices"
 
+	"clusterctl/components"
 	"clusterctl/components/balancer"
 	"clusterctl/components/cloudcontroller"
 	"clusterctl/components/cni"
@@ -76,6 +77,11 @@ func apiServerWaves(c *cluster.Model) ([]engine.Wave, error) {
 	if err == nil && !c.Running.None() {
 		before, err = only(backends, balancer.Component{}.Name())(c)
 	}
+	if err == nil && c.Etcd.Condition == cluster.EtcdExpired { // All servers then work again before the first one restarts.
+		var renewal []engine.Wave
+		renewal, err = only(isCertificate, "kube-apiserver")(c)
+		before = append(before, renewal...)
+	}
 	if err == nil && c.GoesBack() && c.Restore == nil { // a restore has stopped the controllers
 		var controllers []engine.Wave
 		controllers, err = controllerWaves(c)
@@ -119,6 +125,15 @@ var runtimeUnits = []string{"containerd", "clusterctl-balancer"}
 func IsArtifact(r resource.Resource) bool {
 	k := r.Key().Kind
 	return k == resource.KindArtifact || k == resource.KindLink
+}
+
+func isCertificate(r resource.Resource) bool {
+	for _, certificate := range components.Certificates {
+		if r.Key().Kind == resource.KindFile && r.Key().Name == certificate.Path {
+			return true
+		}
+	}
+	return false
 }
 
 func backends(r resource.Resource) bool {

@@ -126,6 +126,20 @@ func TestRevocationStopsForAControlPlaneThatDiesDuringIt(t *testing.T) {
 	})
 }
 
+func TestRetryReplacesTheEtcdCAThatADeadControlPlaneHasReceived(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1")
+		s.powerOff("cp-1")
+		s.killRevocationAt(pki.Introduced)
+		s.powerOn("cp-1")
+		s.killRevocationAt(pki.Dropped)
+		s.powerOff("cp-1")
+		received := s.keys(state.Sealed{})
+		s.exits(0, revokeKubeconfig)
+		s.requireReplaced(pki.Material(pki.EtcdCA), received)
+	})
+}
+
 func TestRestoreEvictsADeadControlPlane(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach(three + " w-1")
@@ -187,8 +201,8 @@ func TestExpiredMembersAreRenewedBeforeAnEviction(t *testing.T) {
 func TestExpiredMembersAreRenewedBeforeAReplacement(t *testing.T) {
 	scenario(t, func(_ *testing.T, s *site) {
 		s.expireWithoutAControlPlane()
-		s.addresses["cp-1"] = s.Add("spare")
-		s.layOut(three + " w-1")
+		s.Inflict(history.Destroy, "cp-1")
+		s.Inflict(history.Recreate, "cp-1")
 		s.requireUnchanged(3, "replace SPEC cp-1 --yes", "clusterctl certs recover")
 		s.exits(1, "certs recover --yes", "clusterctl replace cluster.yaml cp-1")
 		s.exits(0, "replace SPEC cp-1 --yes")

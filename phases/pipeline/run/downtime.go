@@ -42,9 +42,6 @@ func apiDowntime(c *cluster.Model, planned []engine.Planned) []string {
 		}
 	}
 	var out []string
-	if c.Etcd.Condition == cluster.EtcdExpired && restartsAPIServer(planned) { // It serves for a moment between its renewal and its restart.
-		out = append(out, "until the expired certificates are renewed and the API servers have restarted")
-	}
 	for _, phase := range planned {
 		for _, wave := range phase.Waves {
 			for _, batch := range wave.Batches {
@@ -55,15 +52,6 @@ func apiDowntime(c *cluster.Model, planned []engine.Planned) []string {
 		}
 	}
 	return out
-}
-
-func restartsAPIServer(planned []engine.Planned) bool {
-	for s := range engine.Each(planned) {
-		if s.Key.Name == apiServerUnit && s.Verb == plan.Restart {
-			return true
-		}
-	}
-	return false
 }
 
 // apply advances over a batch. It returns why the API is unavailable during the batch, if it was available before.

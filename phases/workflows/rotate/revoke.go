@@ -48,14 +48,21 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	if materials, err = lockingOutRemovedServers(s, materials); err != nil {
 		return nil, err
 	}
-	if materials, err = w.evictingDeadServers(ctx, stored, materials); err != nil {
+	deadPlanes, err := w.evictDeadServers(ctx)
+	if err != nil {
 		return nil, err
+	}
+	if (len(deadPlanes) > 0 || w.hasBegunEtcdCA(stored)) && !slices.Contains(materials, etcdCA) {
+		materials = append(slices.Clone(materials), etcdCA)
 	}
 	if materials, err = w.stages.Managed(materials); err != nil {
 		return nil, err
 	}
 	if w.leakedKeys, err = w.keysToRevoke(stored, materials); err != nil {
 		return nil, err
+	}
+	if len(deadPlanes) > 0 { // They may have failed after an earlier attempt gave them a certificate of its new etcd CA.
+		w.leakedKeys = slices.Concat(w.leakedKeys, stored.KeyIDs(etcdCA))
 	}
 	if err := w.foreseeRevocation(ctx, stored, materials); err != nil {
 		return nil, err
@@ -132,25 +139,30 @@ func lockingOutRemovedServers(s session.Session, materials []pki.Material) ([]pk
 	return materials, err
 }
 
-// evictingDeadServers lets the revocation continue without a dead minority of servers. It adds the etcd CA for a dead control
-// plane, whose API server would otherwise accept the leaked credential when it returns. An external etcd offers no such lock.
-func (w *Workflow) evictingDeadServers(ctx context.Context, stored *pki.Secrets, materials []pki.Material) ([]pki.Material, error) {
-	id, _, err := w.State.Identity()
-	if err != nil || w.Spec.Spec.Etcd.External != nil {
-		return materials, err
+// evictDeadServers lets the revocation continue without a dead minority of servers, and returns the control planes among
+// them. Only a new etcd CA keeps their API servers from accepting the leaked credential, so an external etcd rules that out.
+func (w *Workflow) evictDeadServers(ctx context.Context) (planes []string, err error) {
+	if w.Spec.Spec.Etcd.External != nil {
+		return nil, nil
 	}
 	w.intent.Evicted = run.DeadMinority(ctx, w.Session, w.intent)
 	hosts, _, err := w.State.Inventory()
-	planes := slices.DeleteFunc(inventory.Inventory{Hosts: hosts.ControlPlanes()}.Names(), func(name string) bool { return !slices.Contains(w.intent.Evicted, name) })
-	resumes := slices.Contains(id.Leaked, w.leaked) && stored.Stage(etcdCA) != pki.Idle // The host may have returned since.
-	if slices.Contains(materials, etcdCA) || len(planes) == 0 && !resumes {
-		return materials, err
+	for _, h := range hosts.ControlPlanes() {
+		if slices.Contains(w.intent.Evicted, h.Name) {
+			planes = append(planes, h.Name)
+		}
 	}
 	if len(planes) > 0 {
 		w.Warnf("certificates", "these control-plane hosts are down, and would accept the leaked credential when they return: %s; "+
 			"the command also replaces the etcd CA, which ends their access to the cluster's data", strings.Join(planes, ", "))
 	}
-	return append(slices.Clone(materials), etcdCA), err
+	return planes, err
+}
+
+// hasBegunEtcdCA reports whether an unfinished revocation is replacing the etcd CA, perhaps for a host that has returned since.
+func (w *Workflow) hasBegunEtcdCA(stored *pki.Secrets) bool {
+	id, _, err := w.State.Identity()
+	return err == nil && slices.Contains(id.Leaked, w.leaked) && stored.Stage(etcdCA) != pki.Idle
 }
 
 // leakedKeys are the IDs of the keys that a revocation must drop.
