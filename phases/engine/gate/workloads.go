@@ -238,8 +238,12 @@ func available(ctx context.Context, e *engine.Env, read reader, namespace, name 
 	if err != nil {
 		return err
 	}
-	ready, without := map[string]bool{}, func(node string) bool { return e.Cluster.Hosts[node].Down() || e.Skipped(node) }
-	for _, n := range nodes.Items { // A node stays Ready for a while after its host has failed.
+	ready, strangers := map[string]bool{}, map[string]bool{}
+	without := func(node string) bool { return e.Cluster.Hosts[node].Down() || e.Skipped(node) || strangers[node] }
+	for _, n := range nodes.Items {
+		_, known := e.Cluster.Hosts[n.Name]
+		strangers[n.Name] = !known && kube.Silent(n) // No run can repair it.
+		// A node stays Ready for a while after its host has failed.
 		ready[n.Name] = kube.NodeReady(&n) == nil && (!without(n.Name) || e.Cluster.Hosts[n.Name].Condition == cluster.NoSSH)
 	}
 	return w.rolledOut(pods.Items, ready, without)
