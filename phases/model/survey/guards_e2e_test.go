@@ -27,6 +27,7 @@ import (
 	"clusterctl/components/addon/source"
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/kube"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -259,7 +260,7 @@ func newerCRDsStay(c *chartTest) {
 	stays := func(why string) {
 		c.Helper()
 		c.up()
-		if note := c.facts()[title].Note; !strings.HasSuffix(note, why) || c.get(siteOf("shared.example.com/v1", "a")).Object["auth"] != "on" {
+		if note := noteOf(c.facts()[title]); !strings.HasSuffix(note, why) || c.get(siteOf("shared.example.com/v1", "a")).Object["auth"] != "on" {
 			c.Fatalf("note %q, want %q and the field auth", note, why)
 		}
 	}
@@ -324,6 +325,8 @@ func rejectionsAreClassified(c *chartTest) {
 	rejects("ConfigMap UPPER", resource.Invalid, "; correct the object in its manifest")
 }
 
+func noteOf(f resource.Fact) string { return remedy.Problem{Cause: f.Note, Steps: f.Remedy()}.String() }
+
 func ignoredReplicasAreNoted(c *chartTest) {
 	c.write("templates/a.yaml", statefulSet("db", "1Mi"))
 	c.up()
@@ -335,7 +338,7 @@ func ignoredReplicasAreNoted(c *chartTest) {
 	} {
 		_, err := c.api.AppsV1().StatefulSets(c.namespace).Patch(c.Context(), "db", types.MergePatchType, []byte(`{"spec": {"replicas": `+step.replicas+`}}`), metav1.PatchOptions{}, "scale")
 		noError(c.T, err)
-		if got := c.facts()["StatefulSet db"].Note; got != step.note {
+		if got := noteOf(c.facts()["StatefulSet db"]); got != step.note {
 			c.Errorf("note %q, want %q", got, step.note)
 		}
 	}
