@@ -22,6 +22,7 @@ import (
 	"clusterctl/phases/engine/fetch"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
+	"clusterctl/phases/pipeline/run"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -103,6 +104,22 @@ func (s *session) allowRecordedBundle() {
 		}
 		s.notice("", fmt.Sprintf("no local Kubernetes %s bundle for %s was found; comparing the hosts' binaries with the checksums saved in the cluster state", kubernetes, arch))
 		return bundle.Describe(missing.Dir, m), nil
+	})
+}
+
+// allowUnbuiltBundle lets plan check the hosts of a new cluster before its bundle is built.
+func (s *session) allowUnbuiltBundle() {
+	open := s.Bundles.Source
+	s.useBundles(func(kubernetes, arch string) (*bundle.Bundle, error) {
+		b, err := open(kubernetes, arch)
+		if !errors.As(err, new(*bundle.NotBuiltError)) || s.Spec.Spec.Bundle != nil {
+			return b, err
+		}
+		if _, exists, unreadable := s.State.Identity(); exists || unreadable != nil {
+			return nil, err
+		}
+		s.notice("", fmt.Sprintf("the Kubernetes %s bundle for %s is not built yet, so this plan does not check its contents; \"up\" offers to build it", kubernetes, arch))
+		return run.PinnedBundle(kubernetes, arch)
 	})
 }
 

@@ -64,6 +64,9 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 // plan shows what up would do, or why it would do nothing.
 func (s *session) plan(ctx context.Context, full, detailed bool, saved *savedPlans) error {
 	s.allowRecordedBundle()
+	if saved == nil {
+		s.allowUnbuiltBundle()
+	}
 	v, err := up.Preview(ctx, s.Session, s.intent)
 	if err != nil {
 		return s.notPlanned(s.Spec.Metadata.Name, withSpecPath(err, s.Spec.Path))

@@ -171,7 +171,7 @@ func checksReference(_ *testing.T, p *referencePage) {
 	p.table("Code", "Requirement", "Commands blocked on failure")
 	for _, c := range slices.Concat(check.Checks(), adoption.Checks(), reboot.Checks()) {
 		var blocked []string
-		for operation, name := range map[check.Operation]string{check.Up: "`up`, `upgrade`, `replace`", check.Rotate: "`certs rotate`", check.Restore: "`etcd restore`", check.Reboot: "`reboot`"} {
+		for operation, name := range map[check.Operation]string{check.Up: "`up`, `upgrade`, `replace`", check.Rotate: "`certs rotate`, `certs revoke`, `certs recover`, `state recover`", check.Restore: "`etcd restore`", check.Reboot: "`reboot`"} {
 			if c.Blocks&operation != 0 {
 				blocked = append(blocked, name)
 			}

@@ -93,7 +93,7 @@ func (r *Run) modelBase(ctx context.Context, base *Revision) (err error) {
 	r.modelled, err = survey.Install(ctx, installed, survey.Options{
 		Wants: func(c *cluster.Model) ([]resource.Resource, error) { return engine.Wants(c, r.Intent.runbook()) },
 		Bundle: func(kubernetes, _ string) (map[string]components.Binary, error) {
-			b, err := pinnedBundle(kubernetes)
+			b, err := PinnedBundle(kubernetes, "amd64")
 			if err != nil {
 				return nil, err
 			}
@@ -106,7 +106,7 @@ func (r *Run) modelBase(ctx context.Context, base *Revision) (err error) {
 func (r *Run) prepareRevision(ctx context.Context, revision Revision) (inputs.Prepared, error) {
 	s := *revision.Spec
 	s.Spec.PKI.Authorities = spec.Authorities{} // Generated CAs need no key file and no signCommand.
-	b, err := pinnedBundle(s.Spec.Kubernetes.Version)
+	b, err := PinnedBundle(s.Spec.Kubernetes.Version, "amd64")
 	if err != nil {
 		return inputs.Prepared{}, err
 	}
@@ -119,13 +119,13 @@ func (r *Run) prepareRevision(ctx context.Context, revision Revision) (inputs.Pr
 	})
 }
 
-// pinnedBundle describes the bundle that this release would build. Its digests follow from the names and versions.
-func pinnedBundle(kubernetes string) (*bundle.Bundle, error) {
+// PinnedBundle describes the bundle that this release would build. Its digests follow from the names and versions.
+func PinnedBundle(kubernetes, arch string) (*bundle.Bundle, error) {
 	pinned, err := release.For(kubernetes)
 	if err != nil {
 		return nil, err
 	}
-	m := bundle.Manifest{Schema: bundle.Schema, Kubernetes: pinned.Kubernetes, OS: "linux", Arch: "amd64"}
+	m := bundle.Manifest{Schema: bundle.Schema, Kubernetes: pinned.Kubernetes, OS: "linux", Arch: arch}
 	for _, c := range pinned.Components {
 		for _, a := range c.Artifacts {
 			described := bundle.Artifact{Name: a.Name, Kind: a.Kind, Version: c.Version, SHA256: resource.SumStrings(a.Name, c.Version), Reference: a.Image.Reference}

@@ -61,5 +61,5 @@ spec:
   # network:
   #   podCIDR: 10.244.0.0/16
   #   serviceCIDR: 10.96.0.0/16
-  #   cni: flannel              # or none, to bring your own
+  #   cni: flannel              # or cilium, calico, or none to bring your own
   #   kubeProxy: nftables       # or iptables, ipvs, none
