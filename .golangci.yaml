@@ -10,6 +10,10 @@ linters:
   default: standard
   enable: [forbidigo]
   settings:
+    staticcheck:
+      # The first line is the default. The checks of the second one analyze the code of every dependency, which doubles the time.
+      checks: [all, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022,
+        -SA4017, -SA4018, -SA4023, -SA5012, -S1011]
     forbidigo:
       forbid:
         - pattern: ^os\.ReadFile$
