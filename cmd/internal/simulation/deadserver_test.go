@@ -46,6 +46,11 @@ func TestWorkersChangeWhileAControlPlaneIsDead(t *testing.T) {
 			t.Errorf("the replacement made the changes %q", *changes)
 		}
 
+		changes = s.record(`: write`)
+		if s.exits(4, "certs rotate --yes"); hostsOf(*changes) != "cp-2 cp-3 w-1 w-2" {
+			t.Errorf("the rotation changed only %s", hostsOf(*changes))
+		}
+
 		s.edit("addons: {", "etcd: {quota: 3Gi}, addons: {")
 		s.requireUnchanged(4, "up --yes", "--allow-remove cp-1")
 		s.layOut(three + " w-1 w-2")
@@ -110,6 +115,21 @@ func TestRevocationOfAllKeysEvictsADeadEtcdHost(t *testing.T) {
 		s.powerOn("etcd-1")
 		s.reach(layout)
 		s.requireMembers("etcd-1 etcd-2 etcd-3")
+	})
+}
+
+func TestRevocationLocksADeadControlPlaneOutOfDedicatedEtcd(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		const layout = three + " etcd-1 etcd-2 etcd-3 w-1"
+		s.reach(layout)
+		s.powerOff("cp-1")
+		s.exits(0, revokeKubeconfig)
+		s.powerOn("cp-1")
+		_, disconnect, err := history.Client(t.Context(), s.Console("cp-1"))
+		if disconnect(); err == nil {
+			t.Error("the API server on cp-1 serves a certificate of the revoked CA")
+		}
+		s.reach(layout)
 	})
 }
 

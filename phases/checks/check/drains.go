@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"k8s.io/client-go/kubernetes"
@@ -52,7 +53,29 @@ func ForeseeStuck(ctx context.Context, in Input, nodes []string) []finding.Findi
 		len(c.Where(workers, func(s cluster.HostStatus) bool { return s.NodeReady || s.Condition == cluster.Standby })) == 0 {
 		options.Stranded = "the remaining workers are down: " + strings.Join(inventory.Inventory{Hosts: workers}.Names(), ", ")
 	}
+	if down := downBesideLastWorker(in); len(down) > 0 {
+		options.Stranded = "the other workers are down: " + strings.Join(down, ", ")
+	}
 	return foreseeStuck(ctx, in.Kube, options, nodes)
+}
+
+// downBesideLastWorker returns the workers that are down, if the run reboots the only other node for workloads.
+func downBesideLastWorker(in Input) (down []string) {
+	c := in.Cluster
+	var working []string
+	for _, h := range c.Inventory.Workers() {
+		s := c.Hosts[h.Name]
+		repaired := slices.Contains(in.Rebooted, h.Name) || !reboots(in) && s.InScope()
+		if repaired || s.Condition == cluster.Standby || s.NodeReady && s.Condition != cluster.Isolated {
+			working = append(working, h.Name)
+		} else {
+			down = append(down, h.Name)
+		}
+	}
+	if len(working) != 1 || !slices.Contains(in.Drained, working[0]) || c.Spec.PlanesSchedulable() {
+		return nil
+	}
+	return down
 }
 
 func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options, nodes []string) []finding.Finding {

@@ -36,7 +36,7 @@ func (c *Model) hasWorkingMajority() bool {
 	if c.Inventory.ExternalEtcd {
 		return true
 	}
-	repairable := c.Restore != nil || slices.Contains([]EtcdCondition{EtcdQuorum, EtcdExpired, EtcdStopped}, c.Etcd.Condition)
+	repairable := c.Restore != nil || slices.Contains([]EtcdCondition{EtcdQuorum, EtcdUnconfirmed, EtcdExpired, EtcdStopped}, c.Etcd.Condition)
 	return repairable && most(c.Inventory.Members(), func(s HostStatus) bool { return s.Condition.Responds() && s.EtcdData == HasData })
 }
 

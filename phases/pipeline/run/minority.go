@@ -62,7 +62,7 @@ func (r *Run) riskWithoutDeadServers() string {
 	if len(r.Path.Stops) > 0 { // The host would return with an API server that is older than the kubelets.
 		return "changes the versions of the cluster"
 	}
-	members := r.Model().Etcd.Members
+	members, unconfirmed := r.Model().Etcd.Members, r.Model().Etcd.Condition == cluster.EtcdUnconfirmed
 	for s := range engine.Each(r.Planned) {
 		switch s.Key.Kind {
 		case resource.KindMember, resource.KindVoter, resource.KindNoMember:
@@ -70,8 +70,9 @@ func (r *Run) riskWithoutDeadServers() string {
 		}
 		member, _ := members.Find(s.Key.Host, "")
 		stops := s.Key.Kind == resource.KindReboot || s.Key.Kind == resource.KindVacant || s.Key.Name == etcdUnit && s.Interrupts()
-		if stops && s.Key.Host != "" && member.Voter && member.Alive && members.Alive() == members.Quorum() {
-			return "stops the etcd member on " + member.Name + ", which the quorum needs"
+		needed := member.Voter && member.Alive && members.Alive() == members.Quorum()
+		if h, known := r.Model().Inventory.Get(s.Key.Host); stops && known && (needed || unconfirmed && r.Model().Inventory.RunsEtcd(h)) {
+			return "stops the etcd member on " + h.Name + ", which the quorum needs"
 		}
 	}
 	return ""
