@@ -23,7 +23,7 @@ func (w *World) disrupt(kind history.DisruptionKind, host, component string) {
 func (m *machine) recordingRestarts(do func() error) error {
 	var before []*process
 	for name := range m.units {
-		if p := m.running(name); p != nil && p.notified && p.args[0] != "" && name != etcdBalancer && !p.since.After(m.judged) && !p.readyAt.After(m.judged) {
+		if p := m.running(name); p != nil && p.notified && p.args[0] != "" && name != etcdBalancer && !p.since.After(m.judged) && p.readyAt.Before(m.judged) {
 			before = append(before, p)
 		}
 	}

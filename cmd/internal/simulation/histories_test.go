@@ -216,6 +216,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 grow@76 revoke:state",
 		"found:etcd power-off:etcd-1 emergency:renew=4",
 		"found:3 power-off:w-1 reboot:w-2=1",
+		"found:etcd power-off:cp-1 emergency:revoke=0",
 		"found:3 partition:w-1 revoke:kubeconfig",
 		"found:1 grow lose-majority:cp-1 repair older-state",
 		"found:etcd rotate:etcd@15:lose-disk:etcd-3 repair lose-majority:etcd-1 lose-state",
