@@ -147,6 +147,7 @@ func TestStateOfOnlyThePublishedKeyOpensButGetsNoNewKeys(t *testing.T) {
 		useMine()
 		s.encryptFor(mine)
 		s.reach(oneNode)
+		must(t, os.RemoveAll(s.stateFile("backups"))) // The snapshot after up has keys that were safely encrypted.
 		s.listPublishedRecipient(spec.SampleRecipient)
 		before, err := os.ReadFile(s.stateFile("secrets.age"))
 		must(t, err)
