@@ -38,7 +38,7 @@ func TestTablesOfSeveralClustersShowRunsAndBackups(t *testing.T) {
 		s.exits(0, "etcd backup")
 		s.matchesSchema(s.exits(0, "status -o json", `"newestBackup"`), "status")
 		must(t, os.WriteFile(filepath.Join(s.dir, "other.yaml"), []byte("apiVersion: clusterctl/v1alpha1\nkind: Cluster\n"+"metadata: {name: other}\n"), 0o600))
-		for command, row := range map[string]string{"history": `sim .* up .* done`, "etcd backups": `sim .* 1 +\d{4}-`} {
+		for command, row := range map[string]string{"history": `sim .* up .* done`, "etcd backups": `sim .* 2 +\d{4}-`} {
 			r := s.Run(s.dir, append(strings.Fields(command), s.dir), nil)
 			if !regexp.MustCompile(row).MatchString(r.Stdout) {
 				t.Errorf("%s prints:\n%s", command, tail(r))
