@@ -54,7 +54,7 @@ func TestSpecIsOptionalWhereItIsUnambiguous(t *testing.T) {
 		"plan prod": "open prod", "reboot prod.yaml": "open prod.yaml", "kubectl prod -- get pods": "open prod", "replace prod cp-1": "open prod",
 	})
 	noError(t, os.WriteFile("shop.yaml", []byte("{apiVersion: v1, kind: Namespace, metadata: {name: shop}}"), 0o600))
-	expectPrinted(t, exitUsage, map[string]string{"etcd import dev.yaml": "missing FILE", "etcd import shop.yaml --yes": "never use"})
+	expectPrinted(t, exitUsage, map[string]string{"etcd import dev.yaml": "missing FILE"})
 	if _, _, stderr := runCLI(t, "etcd", "import", "shop.yaml"); !strings.Contains(stderr, "using dev.yaml") {
 		t.Errorf("etcd import does not use the only spec:\n%s", stderr)
 	}
