@@ -81,7 +81,8 @@ func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
 	}
 
 	o.Spec.Spec.Etcd.BackupUpload = &spec.BackupUpload{AccessKeyID: "operator"}
-	workflowtest.RequireError(t, offSiteWarning(t, o, now), "; check the upload log: clusterctl ssh "+o.Spec.Path+" cp-1 --root -- journalctl --unit etcd-backup")
+	must(offSiteWarning(t, o, now)) // No host responds, so the bucket decides.
+	workflowtest.RequireError(t, offSiteWarning(t, o, now.Add(72*time.Hour)), "; check the upload log: clusterctl ssh "+o.Spec.Path+" cp-1 --root -- journalctl --unit etcd-backup")
 	_, err = up.Preview(t.Context(), o, run.Intent{})
 	workflowtest.RequireError(t, err, "; create a separate key for uploads")
 }
@@ -102,8 +103,10 @@ func TestBucketWithoutTheCurrentKeysIsReported(t *testing.T) {
 		err := run.Read(t.Context(), o, func(e *engine.Env) error {
 			e.Use(e.Cluster.Excluding(e.Cluster.Inventory.Names()...))
 			_, found := o.Backups().OffSite(t.Context(), e.Clients, time.Now())
-			for _, f := range found[1:] { // the first is about the missing uploads
-				got = append(got, f.Text())
+			for _, f := range found {
+				if strings.Contains(f.Message, "keys") { // Another finding may be about the uploads.
+					got = append(got, f.Text())
+				}
 			}
 			return nil
 		})

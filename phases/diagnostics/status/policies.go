@@ -72,6 +72,7 @@ func allow(spec string, allowing ...networkingv1.NetworkPolicy) *remedy.Repair {
 		document, _ := json.Marshal(policy, json.Deterministic(true)) // It has only strings and numbers.
 		documents = append(documents, document...)
 	}
+	apply := remedy.Clusterctl("kubectl", spec, "--", "apply", "-f", "-")
 	return remedy.Run(remedy.ChangeObjects, remedy.Do("change the NetworkPolicies that block it, or allow the traffic with further ones"),
-		remedy.Script("echo %s | clusterctl kubectl %s -- apply -f -", string(documents), spec))
+		remedy.Command{"sh", "-c", "echo " + remedy.Word(string(documents)) + " | " + apply.String()})
 }
