@@ -146,7 +146,7 @@ func TestAnswersOfSeveralClustersAreOneTable(t *testing.T) {
 // TestAPlanThatFailsIsACommentToo, also where the directory has one spec.
 func TestAPlanThatFailsIsACommentToo(t *testing.T) {
 	t.Setenv("CLUSTERCTL_CACHE", t.TempDir())
-	code, out, errOut := runCLI(t, "plan", filepath.Join(clustersDir(t), "a.yaml"), "-o", "markdown")
+	code, out, errOut := runCLI(t, "plan", filepath.Join(clustersDir(t), "a.yaml"), "-o", "markdown", "--out", filepath.Join(t.TempDir(), "plan.json"))
 	if code == 0 || !strings.HasPrefix(out, "### Cluster a: not planned\n\n> **Error:** ") {
 		t.Errorf("code %d, stdout %q, stderr %q", code, out, errOut)
 	}

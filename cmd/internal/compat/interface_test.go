@@ -136,6 +136,7 @@ type schema struct {
 	Properties map[string]json.RawMessage
 	Items      *schema
 	Enum       []json.RawMessage
+	AnyOf      []schema
 }
 
 // specFields lists the path of every field, and each value of an enumeration.
@@ -151,6 +152,9 @@ func specFields(t *testing.T, source fs.FS) (out []string) {
 		}
 		if s.Items != nil {
 			walk(*s.Items, at+"[]")
+		}
+		for _, alternative := range s.AnyOf {
+			walk(alternative, at)
 		}
 		for _, value := range s.Enum {
 			out = append(out, "value "+at+" "+string(value))

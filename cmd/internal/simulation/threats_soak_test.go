@@ -14,7 +14,7 @@ import (
 // share one build, so none of them may affect another test of its group.
 var removedGuards = map[string]map[string]edit{
 	"Signatures": {
-		"TestEveryAlteredFieldOfTheStateIsRefused":            {"phases/storage/state/manifest.go", "if !slices.Contains(m.digests(name), s.digests[name]) {", "if false {"},
+		"TestEveryAlteredFieldOfTheStateIsRefused":            {"phases/storage/state/manifest.go", "case slices.Contains(signed, s.digests[name]), exists", "case true, exists"},
 		"TestAlteredJournalChangesNoPlanAndSuggestsNoCommand": {"phases/storage/state/journal.go", "j.dir.authentic(e).inert()", "e.inert()"},
 		"TestWorkerCannotDeclareTheStateOutdated":             {"phases/model/cluster/keys.go", "c.Known().MayHoldEtcd()", "c.Known().Hosts"},
 		"TestWorkerCannotOutvoteAControlPlaneInARestore":      {"phases/workflows/restore/packedstate.go", "if planes(agree)+planes(differ) > 0 {", "if false {"},
