@@ -184,7 +184,7 @@ vet: test-deps toolchain ## Check formatting and run go vet
 	@unformatted="$$("$$(go env GOROOT)/bin/gofmt" -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
 	@$(WITH_HUGE_PAGES) $(WITH_LARGE_HEAP) go vet -tags e2e,long,soak,realclouds,conformance ./...
 	@# The pool must also compile without the other tags. go vet would analyze every dependency again for another set of tags.
-	@$(WITH_LARGE_HEAP) go list -export -test -tags soak $$(git grep -l '^//go:build.*soak' '*.go' | xargs dirname | sort -u | sed 's|^|./|') >/dev/null
+	@$(WITH_LARGE_HEAP) go list -export -test -tags soak $$(git grep -l '^//go:build.*soak' '*.go' ':!*/testdata/*' | xargs dirname | sort -u | sed 's|^|./|') >/dev/null
 
 # Tests that create network namespaces run in a user namespace unless make runs as root.
 AS_NAMESPACE_ROOT = $(if $(filter 0,$(shell id -u)),,unshare --map-root-user)
