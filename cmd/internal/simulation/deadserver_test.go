@@ -168,6 +168,7 @@ func TestRestoreEvictsADeadControlPlane(t *testing.T) {
 		s.addSettings("value: lost")
 		s.exits(4, "up --yes")
 		s.layOut(three + " w-1")
+		s.removeSnapshotsAfterUp()
 		s.exits(4, restoreLatest, "clusterctl replace cluster.yaml cp-1")
 		if _, err := s.api("cp-2").CoreV1().ConfigMaps("default").Get(t.Context(), "settings", metav1.GetOptions{}); err == nil {
 			t.Error("an object from after the backup exists")
