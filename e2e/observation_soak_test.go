@@ -22,6 +22,11 @@ func TestObservationOfPods(t *testing.T) {
 	worker := s.workers[0]
 	s.Kubectl(t, "run", "tenant", "--image="+release.NewFormat().ImageName(release.PauseImage))
 	s.Kubectl(t, "wait", "pod/tenant", "--for=condition=Ready", "--timeout=2m")
+	// No policy keeps a pod from the API server on its own node.
+	s.Kubectl(t, "cordon", s.planes[0])
+	s.Kubectl(t, "delete", "pods", "--namespace=kube-system", "--selector=k8s-app=kube-dns")
+	s.Kubectl(t, "rollout", "status", "--namespace=kube-system", "deployment/coredns")
+	s.Kubectl(t, "uncordon", s.planes[0])
 	s.Run(t, []harness.Scenario{
 		{Name: "Healthy", Run: func(t *testing.T, c *harness.Cluster) {
 			var seen struct{ Untested []json.RawMessage }
@@ -37,7 +42,7 @@ func TestObservationOfPods(t *testing.T) {
 			everydayFault{first: []string{worker, "/mnt does not respond"}, step: "restore the server"}.await(t, c, false)
 		}},
 		{Name: "VPNRoute", Run: func(t *testing.T, c *harness.Cluster) {
-			c.Shell(t, worker, "ip link add vpn0 type veth peer name vpn1 && ip link set vpn0 up arp off && ip link set vpn1 up && ip route add 10.244.0.0/24 dev vpn0 table 52 && ip rule add pref 100 lookup 52")
+			c.Shell(t, worker, "ip link add vpn0 type veth peer name vpn1 && ip link set vpn0 up arp off && ip link set vpn1 up && ip route add 10.244.0.0/16 dev vpn0 table 52 && ip rule add pref 100 lookup 52")
 			defer c.AwaitNoProblems(t)
 			defer c.Shell(t, worker, "ip rule del pref 100 && ip link del vpn0")
 			everydayFault{first: []string{worker, "routing table 52"}, step: "routes of vpn0"}.await(t, c, false)
