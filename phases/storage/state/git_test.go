@@ -66,3 +66,14 @@ func TestRefusalSaysHowAFileDiffers(t *testing.T) {
 	check(t, readError(first(repository)), os.Remove(first(repository).file(rebootName)))
 	wantError(t, readError(first(repository)), "reboot.json is missing")
 }
+
+func TestStateThatWasSignedWithWindowsLineEndingsOpens(t *testing.T) {
+	repository, first, second := committedState(t)
+	d := first(repository)
+	check(t, d.authenticate())
+	converted := []byte(strings.ReplaceAll(string(read(t, d.file(inventoryName))), "\n", "\r\n"))
+	files := d.signed[0].current()
+	files[inventoryName] = []string{versionOf(converted)} // The digest that eefd8f80 signs.
+	check(t, d.publish(d.signed[0], files), os.WriteFile(d.file(inventoryName), converted, 0o600))
+	check(t, readError(second(repository)), second(repository).SaveMade([]string{"cp-1"}), readError(first(repository)))
+}

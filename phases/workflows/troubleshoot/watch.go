@@ -46,13 +46,15 @@ func AwaitHealthy(ctx context.Context, s session.Session, limit time.Duration) (
 	}
 }
 
-// WatchedRunTest is the test that is skipped if this machine does not have the history of the watched run.
+// WatchedRunTest is the test that is skipped if the history does not show how the watched run ended.
 const WatchedRunTest = "result of the watched run"
 
 // JudgeWatched returns an error unless the run that held the lock has succeeded. seen is the status after that run.
 func JudgeWatched(watched session.ActiveRun, seen *status.Status) error {
 	last := seen.LastRun
 	switch {
+	case seen.Running: // The last run of the history may be the new one.
+		seen.Untested = append(seen.Untested, status.Untested{Test: WatchedRunTest, Reason: "another run has started since"})
 	case last.Started.IsZero() || last.Finished() && last.Ended.Before(watched.Since):
 		seen.Untested = append(seen.Untested, status.Untested{Test: WatchedRunTest, Reason: "this machine's state does not have its history"})
 		if watched.Pausing {
