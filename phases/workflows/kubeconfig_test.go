@@ -96,6 +96,36 @@ func TestAdminKubeconfigFollowsTheState(t *testing.T) {
 	}
 }
 
+func TestAlteredAdminKubeconfigRunsNoProgram(t *testing.T) {
+	o, _, _ := workflowtest.Living(t)
+	o.Endpoint = func() string { return "balancer.example" }
+	issued, err := kubeconfig.Issue(t.Context(), o, pki.Request{}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		after, added string
+		kept         bool
+	}{
+		{"  user:\n", "    exec: {apiVersion: client.authentication.k8s.io/v1, command: touch}\n", false},
+		{"  user:\n", "    tokenFile: /etc/shadow\n", false},
+		{"- cluster:\n", "    insecure-skip-tls-verify: true\n", false},
+		{"- context:\n", "    namespace: shop\n", true},
+	} {
+		altered := bytes.Replace(issued, []byte(c.after), []byte(c.after+c.added), 1)
+		if _, err := o.State.WriteKubeconfig("admin", altered); err != nil || bytes.Equal(altered, issued) {
+			t.Fatalf("cannot add %q: %v", c.added, err)
+		}
+		path, err := kubeconfig.Admin(t.Context(), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := os.ReadFile(path); err != nil || bytes.Contains(got, []byte(c.added)) != c.kept {
+			t.Errorf("%q is kept: %t, want %t; %v", c.added, !c.kept, c.kept, err)
+		}
+	}
+}
+
 func TestKubeconfigBehindABastionIsInternal(t *testing.T) {
 	for _, c := range []struct {
 		endpoint string

@@ -13,7 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"clusterctl/phases/checks/preflight"
 	"clusterctl/phases/model/cluster"
@@ -56,8 +58,7 @@ func Admin(ctx context.Context, s session.Session) (string, error) {
 		return "", err
 	}
 	leaf, ok := keys.Leaf("", pki.Admin)
-	trusted := base64.StdEncoding.EncodeToString(keys.Chains(pki.ClusterCA))
-	if text, err := spec.ReadFile(Path(s), spec.MaxTextSize); ok && err == nil && leaf.In(text) && bytes.Contains(text, []byte(trusted)) && time.Now().Before(leaf.NotAfter()) {
+	if text, err := spec.ReadFile(Path(s), spec.MaxTextSize); ok && err == nil && hasOnly(text, leaf, keys.Chains(pki.ClusterCA)) && time.Now().Before(leaf.NotAfter()) {
 		return Path(s), nil
 	}
 	text, _, err := sign(ctx, s, pki.Request{}, 0)
@@ -65,6 +66,30 @@ func Admin(ctx context.Context, s session.Session) (string, error) {
 		return "", err
 	}
 	return s.State.WriteKubeconfig("admin", text)
+}
+
+// hasOnly reports whether a kubeconfig logs in with a certificate and trusts a CA, and has no other way to do either.
+// The file is not signed, and a credential plugin in it would run with the operator's rights.
+func hasOnly(text []byte, leaf pki.Leaf, ca []byte) bool {
+	config, err := clientcmd.Load(text)
+	if err != nil || len(config.AuthInfos) == 0 || len(config.Clusters) == 0 {
+		return false
+	}
+	for _, user := range config.AuthInfos {
+		if !equality.Semantic.DeepEqual(user, loginWith(leaf)) {
+			return false
+		}
+	}
+	for _, server := range config.Clusters {
+		if server.InsecureSkipTLSVerify || server.CertificateAuthority != "" || !bytes.Equal(server.CertificateAuthorityData, ca) {
+			return false
+		}
+	}
+	return true
+}
+
+func loginWith(leaf pki.Leaf) *clientcmdapi.AuthInfo {
+	return &clientcmdapi.AuthInfo{ClientCertificateData: leaf.CertPEM, ClientKeyData: leaf.KeyPEM.Reveal()}
 }
 
 // Write stores the administrator's kubeconfig for a model, and returns its path.
@@ -86,8 +111,8 @@ func Renew(s session.Session, keys *pki.Secrets) error {
 	} else if err != nil {
 		return err
 	}
-	for _, user := range config.AuthInfos {
-		user.ClientCertificateData, user.ClientKeyData = leaf.CertPEM, leaf.KeyPEM.Reveal()
+	for name := range config.AuthInfos {
+		config.AuthInfos[name] = loginWith(leaf)
 	}
 	text, err := clientcmd.Write(*config)
 	if err == nil {
