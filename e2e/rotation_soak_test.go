@@ -10,10 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
 
-	"clusterctl/components"
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/load"
@@ -71,13 +68,10 @@ func tenantsCannotStopARevocation(t *testing.T, c *harness.Cluster) {
 	c.Kubectl(t, "--namespace=frozen", "patch", "configmap/kube-root-ca.crt", "--patch", `{"immutable":true}`)
 	c.Kubectl(t, "--namespace=shop", "wait", "--for=condition=Ready", "pods", "--selector=app!=web", "--timeout=2m")
 
-	leaked, _ := c.Secrets(t).Leaf("", pki.Admin)
+	leaked := c.Secrets(t)
 	c.CLI(t, "certs", "revoke", c.Spec, "--leaked", "kubeconfig", "--yes").Exits(t, 0).Says(t,
 		"API access for pods that do not restart in time", "lost access to the API: frozen/web-", "lost access to the API: shop/alone, shop/backup-", ", shop/web-")
-	server := components.URL("https", c.Inventory(t).ControlPlanes()[0].Address.String(), components.APIServerPort)
-	api := kubernetes.NewForConfigOrDie(&rest.Config{Host: server,
-		TLSClientConfig: rest.TLSClientConfig{CAData: c.Secrets(t).Trusted(pki.ClusterCA), CertData: leaked.CertPEM, KeyData: leaked.KeyPEM.Reveal()}})
-	if _, err := api.CoreV1().Secrets("").List(t.Context(), metav1.ListOptions{}); !apierrors.IsUnauthorized(err) {
+	if err := listSecrets(t, c.Inventory(t).ControlPlanes()[0], leaked, c.Secrets(t)); !apierrors.IsUnauthorized(err) {
 		t.Errorf("the leaked certificate is not rejected: %v", err)
 	}
 	c.Kubectl(t, "delete", "namespace", "shop", "frozen")
