@@ -104,6 +104,7 @@ includedPermissions:
 - iam.serviceAccounts.getIamPolicy
 - iam.serviceAccounts.setIamPolicy
 - iam.serviceAccounts.update
+- orgpolicy.policy.get
 - resourcemanager.projects.get
 - resourcemanager.projects.getIamPolicy
 - resourcemanager.projects.setIamPolicy

@@ -21,6 +21,9 @@ func requiredPermissions(t *testing.T, method apicheck.Method, r request) []stri
 	if method.ID == "cloudresourcemanager.projects.testIamPermissions" {
 		return nil
 	}
+	if method.ID == "cloudresourcemanager.projects.getEffectiveOrgPolicy" {
+		return []string{"orgpolicy.policy.get"}
+	}
 	body, err := json.Marshal(r.Body)
 	must(t, err)
 	byField := map[string]map[string]string{

@@ -6,8 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/provision/cloud"
 	"clusterctl/provision/event"
@@ -76,8 +80,69 @@ func TestAWSFirstUp(t *testing.T) {
 	t.Parallel()
 	s := startAWS(t)
 	defer checkAWSRequests(t, s)
-	firstUp{"L-1216C47A", "RunInstances", "RegisterTargets", "controlPlane: {etcdDisk", "controlPlane: {instanceType: m6i.xlarge, etcdDisk"}.
+	firstUp{"L-1216C47A", "CreateVpc", "RegisterTargets", "controlPlane: {etcdDisk", "controlPlane: {instanceType: m6i.xlarge, etcdDisk"}.
 		run(t, s, newSpec(t, s.dir, "aws.yaml", "RELAY", "127.0.0.1:1"))
+}
+
+// TestAWSDryRunIsThePluginsRequest adds a worker, and compares the two requests for its instance.
+func TestAWSDryRunIsThePluginsRequest(t *testing.T) {
+	t.Parallel()
+	s := startAWS(t)
+	i := newInfrastructure(t, s, newSpec(t, s.dir, "aws.yaml", "RELAY", "127.0.0.1:1"))
+
+	t.Log("no billed resource without IAM rights")
+	s.restrict(t, restrictions{Failing: []string{"AddRoleToInstanceProfile"}})
+	if _, err := i.Ensure(t.Context(), i.load(t), event.Discard); err == nil {
+		t.Fatal("the run succeeded without instance profiles")
+	}
+	requests, err := s.requests()
+	must(t, err)
+	for _, r := range requests {
+		if slices.Contains([]string{"AllocateAddress", "CreateNatGateway", "CreateLoadBalancer", "RunInstances"}, r.Action) && r.Params["DryRun"] == "" {
+			t.Errorf("%s was sent", r.Action)
+		}
+	}
+	s.restrict(t, restrictions{})
+	i.converge(t)
+
+	i.edit(t, "web, replicas: 1", "web, replicas: 2")
+	i.converge(t)
+	requests, err = s.requests()
+	must(t, err)
+	launches := map[string][]string{}
+	for _, r := range requests {
+		if r.Action == "RunInstances" {
+			launches[r.Params["DryRun"]] = judgedParams(r.Params)
+		}
+	}
+	if diff := cmp.Diff(launches[""], launches["true"]); diff != "" {
+		t.Errorf("the plugin's request (-) differs from the dry run (+):\n%s", diff)
+	}
+	if !slices.Contains(launches[""], "volume tag environment=test") {
+		t.Errorf("the volume is not tagged at launch: %q", launches[""])
+	}
+
+	i.edit(t, "environment: test", "stage: prod")
+	i.converge(t)
+	for id, tags := range s.account(t).VolumeTags {
+		if tags["stage"] != "prod" || tags["environment"] != "" {
+			t.Errorf("%s has the tags %v", id, tags)
+		}
+	}
+}
+
+// judgedParams returns the parameters of RunInstances that a policy can judge, without the order of the tags.
+func judgedParams(params map[string]string) (out []string) {
+	ignored := regexp.MustCompile(`^(DryRun|ClientToken|UserData|TagSpecification\..*)$|PrivateIpAddress$|DeleteOnTermination$`)
+	tagKey := regexp.MustCompile(`^(TagSpecification\.\d+\.)(Tag\.\d+\.)Key$`)
+	for name, value := range params {
+		if tag := tagKey.FindStringSubmatch(name); tag != nil {
+			out = append(out, params[tag[1]+"ResourceType"]+" tag "+value+"="+params[tag[1]+tag[2]+"Value"])
+		} else if isDefault := value == "" || value == "false" && !strings.HasSuffix(name, "PublicIpAddress"); !isDefault && !ignored.MatchString(name) {
+			out = append(out, name+"="+value)
+		}
+	}
+	return slices.Sorted(slices.Values(out))
 }
 
 func TestGCPFirstUp(t *testing.T) {

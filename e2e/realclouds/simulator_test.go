@@ -50,12 +50,13 @@ type volume struct {
 }
 
 type account struct {
-	Instances []instance
-	Volumes   map[string]volume   // by CSI volume ID
-	Backends  map[string][]string // the hosts of each load balancer
-	Records   map[string]string   // the target of each DNS record
-	Endpoint  string              // the address of the API's load balancer
-	Resources []string
+	Instances  []instance
+	Volumes    map[string]volume            // by CSI volume ID
+	VolumeTags map[string]map[string]string // of the attached volumes, on AWS
+	Backends   map[string][]string          // the hosts of each load balancer
+	Records    map[string]string            // the target of each DNS record
+	Endpoint   string                       // the address of the API's load balancer
+	Resources  []string
 }
 
 // request is a line of a simulator's log.

@@ -1,6 +1,7 @@
 package cloud
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -31,6 +32,8 @@ type fakeAccount struct {
 	imageGiB int
 	state    string // of the image's deprecation
 	freePlan bool
+	policies map[string]string   // Google's organization policies as JSON, by constraint
+	launches []map[string]string // the dry runs of instances that it has received
 	console  string
 }
 
@@ -65,6 +68,10 @@ func (a *fakeAccount) aws(t *testing.T) http.HandlerFunc {
 			return
 		}
 		action, params := r.FormValue("Action"), map[string]string{}
+		if action == "GetRole" {
+			reply(400, "<ErrorResponse><Error><Code>%s</Code></Error></ErrorResponse>", map[bool]string{false: "NoSuchEntity", true: "AccessDenied"}[slices.Contains(a.denied, action)])
+			return
+		}
 		for name := range r.Form {
 			if name != "Action" && name != "Version" {
 				params[name] = r.FormValue(name)
@@ -72,6 +79,9 @@ func (a *fakeAccount) aws(t *testing.T) http.HandlerFunc {
 		}
 		for _, problem := range model.Check(action, params) {
 			t.Error(problem)
+		}
+		if action == "RunInstances" {
+			a.launches = append(a.launches, params)
 		}
 		const running = "<reservationSet><item><instancesSet><item><instanceType>t3.small</instanceType><cpuOptions><coreCount>1</coreCount><threadsPerCore>2</threadsPerCore></cpuOptions></item>" +
 			"<item><instanceType>inf1.xlarge</instanceType><cpuOptions><coreCount>2</coreCount><threadsPerCore>2</threadsPerCore></cpuOptions></item></instancesSet></item></reservationSet>"
@@ -123,6 +133,12 @@ func (a *fakeAccount) gcp(t *testing.T) http.HandlerFunc {
 			out = failure(403, "SERVICE_DISABLED")
 		case slices.Contains(a.denied, path.Base(path.Dir(rest))):
 			out = failure(403, "IAM_PERMISSION_DENIED")
+		case strings.HasSuffix(rest, ":getEffectiveOrgPolicy") && slices.Contains(a.denied, "orgpolicy.policy.get"):
+			out = failure(403, "IAM_PERMISSION_DENIED")
+		case strings.HasSuffix(rest, ":getEffectiveOrgPolicy"):
+			var in struct{ Constraint string }
+			wantError(t, json.NewDecoder(r.Body).Decode(&in), "")
+			out = json.RawMessage(cmp.Or(a.policies[path.Base(in.Constraint)], "{}"))
 		case strings.HasSuffix(rest, ":testIamPermissions"):
 			var in struct{ Permissions []string }
 			role, err := os.ReadFile("../../docs/gcp-role.yaml")
@@ -167,7 +183,7 @@ func (a *fakeAccount) provider(t *testing.T, cloud, settings string) (*Provider,
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	p := New(Options{StateDir: t.TempDir(), Env: []string{
-		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_ENDPOINT_URL_EC2=" + server.URL, "AWS_ENDPOINT_URL_SERVICE_QUOTAS=" + server.URL,
+		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_ENDPOINT_URL_EC2=" + server.URL, "AWS_ENDPOINT_URL_IAM=" + server.URL, "AWS_ENDPOINT_URL_SERVICE_QUOTAS=" + server.URL,
 		"GOOGLE_OAUTH_ACCESS_TOKEN=test", "GOOGLE_COMPUTE_CUSTOM_ENDPOINT=" + server.URL + "/compute/", "GOOGLE_IAM_CUSTOM_ENDPOINT=" + server.URL + "/iam/",
 		"GOOGLE_RESOURCE_MANAGER_CUSTOM_ENDPOINT=" + server.URL + "/cloudresourcemanager/",
 	}})
@@ -207,6 +223,11 @@ func problemsOf(t *testing.T, err error) []string {
 
 func TestPreflightOfANewCluster(t *testing.T) {
 	awsLimits := map[string]int{"L-1216C47A": 11, "L-0263D0A3": 3, "L-F678F1CE": 1}
+	strictPolicies := map[string]string{
+		"compute.requireOsLogin":       `{"booleanPolicy": {"enforced": true}}`,
+		"compute.vmExternalIpAccess":   `{"listPolicy": {"allValues": "DENY"}}`,
+		"compute.trustedImageProjects": `{"listPolicy": {"allowedValues": ["is:projects/approved"]}}`,
+	}
 	gcpLimits := map[string]int{"N2_CPUS": 9, "CPUS": 4, "SSD_TOTAL_GB": 183, "IN_USE_ADDRESSES": 6, "NETWORKS": 4}
 	for name, c := range map[string]struct {
 		cloud, settings    string
@@ -214,12 +235,14 @@ func TestPreflightOfANewCluster(t *testing.T) {
 		problems, warnings []string
 	}{
 		"AWS quotas that just fit": {cloud: "aws", account: fakeAccount{limits: map[string]int{"L-1216C47A": 12, "L-0263D0A3": 4, "L-F678F1CE": 2}}},
-		"AWS permission and quotas": {cloud: "aws", account: fakeAccount{limits: awsLimits, denied: []string{"RunInstances"}}, problems: []string{
-			"the credentials do not allow ec2:RunInstances; grant the documented permissions; if a condition or another resource grants them, set skipChecks: [permissions]",
+		"AWS permission and quotas": {cloud: "aws", account: fakeAccount{limits: awsLimits, denied: []string{"CreateVpc"}}, problems: []string{
+			"the credentials do not allow ec2:CreateVpc; grant the documented permissions; if a condition or another resource grants them, set skipChecks: [permissions]",
 			"(Elastic IPs) is 3 with 1 in use, but the plan needs 3 more; raise the quota, or reduce what the spec needs; to continue anyway, add --skip-check quotas",
 			"(vCPUs of On-Demand Standard instances) is 11 with 4 in use, but the plan needs 8 more", "(VPCs) is 1 with 1 in use",
 		}},
-		"AWS skipped": {cloud: "aws", settings: "skipChecks: [permissions, quotas]", account: fakeAccount{limits: awsLimits, denied: []string{"CreateVpc"}}},
+		"AWS denies an instance without its network": {cloud: "aws", account: fakeAccount{denied: []string{"RunInstances"}}, warnings: []string{"ec2:RunInstances"}},
+		"AWS without IAM rights":                     {cloud: "aws", account: fakeAccount{denied: []string{"GetRole"}}, problems: []string{"iam:GetRole"}},
+		"AWS skipped":                                {cloud: "aws", settings: "skipChecks: [permissions, quotas]", account: fakeAccount{limits: awsLimits, denied: []string{"CreateVpc"}}},
 		"AWS spot": {cloud: "aws", settings: "workers: {spot: true}", account: fakeAccount{limits: map[string]int{"L-1216C47A": 8, "L-34B43A08": 3}},
 			problems: []string{"(vCPUs of Standard Spot Instances) is 3 with 0 in use, but the plan needs 4 more"}},
 		"AWS policy of earlier releases": {cloud: "aws", account: fakeAccount{limits: awsLimits, denied: []string{"GetServiceQuota"}},
@@ -246,6 +269,14 @@ func TestPreflightOfANewCluster(t *testing.T) {
 			"the API iam.googleapis.com is disabled; enable it, also in the project of your service account: gcloud services enable iam.googleapis.com --project my-project",
 			"the API cloudresourcemanager.googleapis.com is disabled",
 		}},
+		"GCP organization policies": {cloud: "gcp", account: fakeAccount{policies: strictPolicies},
+			problems: []string{"compute.requireOsLogin", "compute.vmExternalIpAccess", "compute.trustedImageProjects"}},
+		"GCP skipped policies": {cloud: "gcp", settings: "skipChecks: [permissions]", account: fakeAccount{policies: strictPolicies}},
+		"GCP policies with exceptions": {cloud: "gcp", account: fakeAccount{policies: map[string]string{
+			"compute.vmExternalIpAccess":   `{"listPolicy": {"allowedValues": ["projects/my-project/zones/europe-west3-a/instances/dev-bastion"]}}`,
+			"compute.trustedImageProjects": `{"listPolicy": {"allowedValues": ["under:folders/1"]}}`,
+		}}},
+		"GCP unreadable policies": {cloud: "gcp", account: fakeAccount{policies: strictPolicies, denied: []string{"orgpolicy.policy.get"}}, warnings: []string{"organization policies"}},
 		"GCP narrow role": {cloud: "gcp", account: fakeAccount{limits: gcpLimits, denied: []string{"regions", "images"}},
 			warnings: []string{"cannot check the quotas: HTTP 403", "cannot check the image boot: HTTP 403"}},
 		"GCP zone":             {cloud: "gcp", account: fakeAccount{absent: "europe-west3-b"}, problems: []string{"n2-standard-2 is not available in europe-west3-b"}},
@@ -263,8 +294,28 @@ func TestPreflightOfANewCluster(t *testing.T) {
 	}
 }
 
+func TestDryRunOfANewWorkerIsComplete(t *testing.T) {
+	const key = "arn:aws:kms:eu-central-1:123456789012:key/1"
+	account := &fakeAccount{denied: []string{"RunInstances"}}
+	p, k := account.provider(t, "aws", `tags: {team: a}, workers: {rootDisk: {kmsKey: "`+key+`"}}`)
+	p.steps = slices.DeleteFunc(p.steps, func(s engine.Step) bool { return hostOf(s) != "dev-web-1" })
+	wantLines(t, problemsOf(t, p.checkPlan(t.Context(), k, nil)), []string{"ec2:RunInstances"})
+	if len(account.launches) != 1 {
+		t.Fatalf("dry runs: %v", account.launches)
+	}
+	for param, want := range map[string]string{
+		"IamInstanceProfile.Name": "dev-eu-central-1-worker", "BlockDeviceMapping.1.Ebs.KmsKeyId": key,
+		"NetworkInterface.1.SecurityGroupId.1": "id of dev-worker", "NetworkInterface.1.AssociatePublicIpAddress": "false",
+		"TagSpecification.2.ResourceType": "volume", "TagSpecification.2.Tag.1.Key": "team", "TagSpecification.2.Tag.2.Key": "",
+	} {
+		if got := account.launches[0][param]; got != want {
+			t.Errorf("%s is %q, want %q", param, got, want)
+		}
+	}
+}
+
 func TestPlanWithReadOnlyCredentialsOnlyWarns(t *testing.T) {
-	for cloud, c := range map[string]struct{ permission, quota string }{"aws": {"RunInstances", "L-1216C47A"}, "gcp": {"compute.instances.create", "N2_CPUS"}} {
+	for cloud, c := range map[string]struct{ permission, quota string }{"aws": {"CreateVpc", "L-1216C47A"}, "gcp": {"compute.instances.create", "N2_CPUS"}} {
 		account := &fakeAccount{denied: []string{c.permission}}
 		p, k := account.provider(t, cloud, "")
 		p.opts.PlanOnly = true

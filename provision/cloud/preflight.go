@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -92,7 +91,11 @@ func (p *Provider) checkAccount(ctx context.Context, k known, plan account.Plan)
 func accountPlan(steps []engine.Step, deleted []string) (plan account.Plan) {
 	resource := func(s engine.Step, inputs map[string]any) account.Resource {
 		known := leaves(inputs)
-		maps.DeleteFunc(known, func(_ string, value any) bool { return value == plugin.UnknownStringValue })
+		for path, value := range known {
+			if value == plugin.UnknownStringValue {
+				known[path] = nil
+			}
+		}
 		return account.Resource{Type: s.Type, Name: s.Name, Inputs: known}
 	}
 	for _, s := range steps {

@@ -140,6 +140,7 @@ def inventory():
     return {
         "Instances": instances,
         "Volumes": volumes,
+        "VolumeTags": {v.id: dict(ec2.tags.get(v.id, {})) for v in ec2.volumes.values() if v.attachment},
         "Backends": {name: sorted(names.get(i, i) for i in ids) for name, ids in targets.items()},
         "Records": records,
         "Endpoint": "127.90.0.1",

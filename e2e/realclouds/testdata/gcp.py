@@ -122,6 +122,8 @@ def post(path, query, body):
     match verb:
         case "testIamPermissions":
             return {"permissions": [p for p in body["permissions"] if p not in restrictions.get("Denied", [])]}
+        case "getEffectiveOrgPolicy":
+            return {"constraint": body["constraint"]}
         case "getIamPolicy" | "setIamPolicy":
             policies[parent] = body.get("policy", policies.get(parent, {"etag": "AA=="}))
             return policies[parent]

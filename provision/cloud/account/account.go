@@ -20,13 +20,30 @@ var ErrNotFound = errors.New("not found")
 // Resource is a Pulumi resource in a plan.
 type Resource struct {
 	Type, Name string
-	Inputs     map[string]any // by path, such as rootBlockDevice.volumeSize; unknown values are omitted
+	Inputs     map[string]any // by path, such as rootBlockDevice.volumeSize; nil if the value is not known yet
 }
 
 // Text returns a string input, or "".
 func (r Resource) Text(path string) string {
 	text, _ := r.Inputs[path].(string)
 	return text
+}
+
+// Has reports whether an input is set, even if its value is not known yet.
+func (r Resource) Has(path string) bool {
+	_, set := r.Inputs[path]
+	return set
+}
+
+// Map returns an input that is a map of strings.
+func (r Resource) Map(path string) map[string]string {
+	out := map[string]string{}
+	for leaf := range r.Inputs {
+		if key, ok := strings.CutPrefix(leaf, path+"."); ok {
+			out[key] = r.Text(leaf)
+		}
+	}
+	return out
 }
 
 // Number returns a numeric input, or 0.
@@ -113,6 +130,13 @@ func (r *Report) Denied(permissions ...string) {
 	default:
 		r.Problem("the credentials do not allow %s; %s", strings.Join(permissions, ", "),
 			remedy.Do("grant the documented permissions").Then("if a condition or another resource grants them, set skipChecks: [permissions]"))
+	}
+}
+
+// Forbidden adds a problem for a policy of the organization, which the check of permissions includes.
+func (r *Report) Forbidden(policy, what string, steps remedy.Steps) {
+	if !slices.Contains(r.Skip, "permissions") {
+		r.Problem("the organization policy %s forbids %s; %s", policy, what, steps.Then("if a condition exempts the project, set skipChecks: [permissions]"))
 	}
 }
 

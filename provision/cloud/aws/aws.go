@@ -5,6 +5,7 @@ package aws
 import (
 	"clusterctl/provision/cloud/ask"
 	"clusterctl/provision/cloud/layout"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 
 	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
@@ -33,6 +34,10 @@ type builder struct {
 	ready  []pulumi.Resource // what hosts need to reach the outside
 
 	gateways map[string]*ask.Made
+
+	profiles map[inventory.Role]pulumi.StringInput // the names of the instance profiles
+	// roles are the IAM resources of the nodes. Billed resources wait for them, so that missing IAM rights cost nothing.
+	roles []pulumi.Resource
 }
 
 // Program gives the program for a cluster whose spec names AWS.
@@ -42,7 +47,7 @@ func Program(c layout.Cluster) pulumi.RunFunc {
 		if err != nil {
 			return err
 		}
-		for _, step := range []func() error{b.look, b.network, b.reserve, b.securityGroups, b.machines, b.workloadIdentity} {
+		for _, step := range []func() error{b.look, b.instanceProfiles, b.network, b.reserve, b.securityGroups, b.machines, b.workloadIdentity} {
 			if err := step(); err != nil {
 				return err
 			}
@@ -53,7 +58,11 @@ func Program(c layout.Cluster) pulumi.RunFunc {
 
 func begin(ctx *pulumi.Context, c layout.Cluster) (*builder, error) {
 	a := c.Spec.Spec.Provider.AWS
-	asked, err := ask.Begin(ctx, "aws", Version, pulumi.Map{"region": pulumi.String(a.Region)})
+	settings := pulumi.Map{"region": pulumi.String(a.Region)}
+	if len(a.Tags) > 0 { // The plugin adds a volume's other tags after the launch, which a policy that requires tags denies.
+		settings["defaultTags"] = pulumi.Map{"tags": pulumi.ToStringMap(a.Tags)}
+	}
+	asked, err := ask.Begin(ctx, "aws", Version, settings)
 	return &builder{Cloud: asked, c: c, a: a, name: c.Spec.Metadata.Name, groups: map[layout.Peer]*ask.Made{}, gateways: map[string]*ask.Made{}}, err
 }
 

@@ -26,16 +26,18 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// client sends signed requests to EC2 and Service Quotas. The generated EC2 client takes minutes to compile.
+// client sends signed requests to EC2, IAM and Service Quotas. The generated EC2 client takes minutes to compile.
 type client struct {
 	config sdk.Config
 	getenv func(string) string
+	// defaultTags are the only tags that the plugin gives a volume at launch.
+	defaultTags map[string]string
 }
 
 // apiError is an error response of AWS.
 type apiError struct {
-	Code    string `xml:"Errors>Error>Code" json:"__type"`
-	Message string `xml:"Errors>Error>Message" json:"message"`
+	Code    string `json:"__type"`
+	Message string `json:"message"`
 }
 
 func (e *apiError) Error() string { return fmt.Sprintf("%s: %.200q", e.Code, e.Message) }
@@ -61,15 +63,27 @@ func Connect(ctx context.Context, s *spec.Cluster, getenv func(string) string) (
 	if err != nil {
 		return nil, fmt.Errorf("cannot load the AWS configuration: %w", err)
 	}
-	return &client{loaded, getenv}, nil
+	return &client{loaded, getenv, s.Spec.Provider.AWS.Tags}, nil
+}
+
+// endpoint returns the URL of a service, and the region that signs its requests. IAM has one endpoint for each partition.
+func (c *client) endpoint(service string) (address, region string) {
+	switch in := partition(c.config.Region); {
+	case service == "iam" && in == "aws-cn":
+		return "https://iam.cn-north-1.amazonaws.com.cn", "cn-north-1"
+	case service == "iam" && in == "aws-us-gov":
+		return "https://iam.us-gov.amazonaws.com", "us-gov-west-1"
+	case service == "iam":
+		return "https://iam.amazonaws.com", "us-east-1"
+	case in == "aws-cn":
+		return "https://" + service + "." + c.config.Region + ".amazonaws.com.cn", c.config.Region
+	}
+	return "https://" + service + "." + c.config.Region + ".amazonaws.com", c.config.Region
 }
 
 // post returns the body of a successful response. variable is the name of the service's endpoint override.
 func (c *client) post(ctx context.Context, service, variable string, header http.Header, body []byte) ([]byte, error) {
-	endpoint := "https://" + service + "." + c.config.Region + ".amazonaws.com"
-	if partition(c.config.Region) == "aws-cn" {
-		endpoint += ".cn"
-	}
+	endpoint, region := c.endpoint(service)
 	endpoint = cmp.Or(c.getenv(variable), c.getenv("AWS_ENDPOINT_URL"), sdk.ToString(c.config.BaseEndpoint), endpoint)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, bytes.NewReader(body))
 	if err != nil {
@@ -80,7 +94,7 @@ func (c *client) post(ctx context.Context, service, variable string, header http
 	if err != nil {
 		return nil, fmt.Errorf("cannot get AWS credentials: %w", err)
 	}
-	if err := signer.NewSigner().SignHTTP(ctx, key, request, fmt.Sprintf("%x", sha256.Sum256(body)), service, c.config.Region, time.Now()); err != nil {
+	if err := signer.NewSigner().SignHTTP(ctx, key, request, fmt.Sprintf("%x", sha256.Sum256(body)), service, region, time.Now()); err != nil {
 		return nil, err
 	}
 	response, err := c.config.HTTPClient.Do(request)
@@ -93,7 +107,11 @@ func (c *client) post(ctx context.Context, service, variable string, header http
 		return data, err
 	}
 	failure := &apiError{Code: response.Status}
-	if xml.Unmarshal(data, failure) != nil {
+	query := struct {
+		EC2 *apiError `xml:"Errors>Error"`
+		IAM *apiError `xml:"Error"`
+	}{failure, failure}
+	if xml.Unmarshal(data, &query) != nil {
 		_ = json.Unmarshal(data, failure) // The status remains if the body is neither.
 	}
 	return nil, failure
@@ -116,6 +134,14 @@ func (c *client) ec2(ctx context.Context, action string, params url.Values, out 
 		}
 		params.Set("NextToken", page.NextToken)
 	}
+}
+
+// iam calls an action of IAM's Query API, and discards the response.
+func (c *client) iam(ctx context.Context, action string, params url.Values) error {
+	params.Set("Action", action)
+	params.Set("Version", "2010-05-08")
+	_, err := c.post(ctx, "iam", "AWS_ENDPOINT_URL_IAM", http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, []byte(params.Encode()))
+	return err
 }
 
 // filters returns the parameters for pairs of a filter's name and value.

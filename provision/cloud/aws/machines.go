@@ -17,9 +17,8 @@ const etcdDevice = "/dev/sdf"
 
 // shared is what the machines have in common.
 type shared struct {
-	images   map[string]string // by pool
-	profiles map[inventory.Role]pulumi.StringInput
-	targets  *ask.Made
+	images  map[string]string // by pool
+	targets *ask.Made
 
 	poolProfiles map[string]pulumi.StringInput
 }
@@ -42,9 +41,6 @@ func (b *builder) machines() error {
 		return err
 	}
 	b.ready = append(b.ready, key) // instances use the literal name, so that a new key does not replace them
-	if sh.profiles, err = b.instanceProfiles(); err != nil {
-		return err
-	}
 	if sh.poolProfiles, err = b.poolProfiles(); err != nil {
 		return err
 	}
@@ -124,7 +120,7 @@ func (b *builder) instance(sh shared, m layout.Machine) instanceArgs {
 	if m.Role == inventory.Etcd {
 		args.Tags = b.plainTags(m.Name)
 	} else {
-		args.IamInstanceProfile = sh.profiles[m.Role]
+		args.IamInstanceProfile = b.profiles[m.Role]
 	}
 	b.applyPool(&args, sh, m)
 	if _, autoscaled := b.c.Spec.Autoscaled(m.Name); autoscaled {

@@ -105,7 +105,7 @@ func (b *builder) wayOut(zone int, door *ask.Made) (routeArgs, error) {
 	if gateway, ok := b.gateways[name]; ok {
 		return routeArgs{NatGatewayId: gateway.ID()}, nil
 	}
-	address, err := b.Make(eipType, name, eipArgs{Domain: pulumi.String("vpc"), Tags: b.tags(name)})
+	address, err := b.Make(eipType, name, eipArgs{Domain: pulumi.String("vpc"), Tags: b.tags(name)}, pulumi.DependsOn(b.roles))
 	if err != nil {
 		return routeArgs{}, err
 	}

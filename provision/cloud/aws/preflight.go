@@ -2,89 +2,11 @@ package aws
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"maps"
 	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 
 	"clusterctl/provision/cloud/account"
-	"clusterctl/provision/remedy"
 )
-
-// CheckAccess sends dry runs for the VPC, the Elastic IPs and the instances. IAM and Elastic Load Balancing have none.
-func (c *client) CheckAccess(ctx context.Context, created []account.Resource, report *account.Report) error {
-	tested := map[string]bool{}
-	for _, r := range created {
-		key := r.Type + r.Text("instanceType")
-		if tested[key] {
-			continue
-		}
-		tested[key] = true
-		action, params := c.creation(ctx, r)
-		if action == "" {
-			continue
-		}
-		params.Set("DryRun", "true")
-		err := c.ec2(ctx, action, params, &struct{}{})
-		switch response, answered := errors.AsType[*apiError](err); {
-		case err == nil:
-			return fmt.Errorf("the EC2 endpoint ignored DryRun in %s", action)
-		case !answered || response.Code == "AuthFailure":
-			return err
-		case response.Code == "DryRunOperation":
-		case response.Code == "UnauthorizedOperation":
-			report.Denied("ec2:" + action)
-		case response.Code == "InvalidParameterCombination" && strings.Contains(response.Message, "Free Tier"): // It has no code of its own.
-			report.Problem("the account's Free plan does not allow the machine type %s; %s", r.Text("instanceType"), remedy.Do("choose an eligible type, or upgrade the account's plan"))
-		default:
-			report.Unchecked("the permission ec2:"+action, err)
-		}
-	}
-	return nil
-}
-
-// creation returns the request that creates a resource, or no action if it is not tested. The request has the settings
-// that policies commonly require: tags, IMDSv2 and encryption.
-func (c *client) creation(ctx context.Context, r account.Resource) (action string, params url.Values) {
-	switch r.Type {
-	case vpcType:
-		return "CreateVpc", withTags(url.Values{"CidrBlock": {r.Text("cidrBlock")}}, r, "vpc")
-	case eipType:
-		return "AllocateAddress", withTags(url.Values{"Domain": {"vpc"}}, r, "elastic-ip")
-	case MachineType:
-		image, err := c.describeImage(ctx, r.Text("ami"))
-		if err != nil {
-			return "", nil // The check of the image reports it.
-		}
-		params = url.Values{
-			"ImageId": {r.Text("ami")}, "InstanceType": {r.Text("instanceType")}, "MinCount": {"1"}, "MaxCount": {"1"},
-			"MetadataOptions.HttpTokens": {"required"}, "MetadataOptions.HttpPutResponseHopLimit": {strconv.Itoa(r.Number("metadataOptions.httpPutResponseHopLimit"))},
-			"BlockDeviceMapping.1.DeviceName": {image.RootDevice}, "BlockDeviceMapping.1.Ebs.Encrypted": {"true"},
-			"BlockDeviceMapping.1.Ebs.VolumeType": {r.Text("rootBlockDevice.volumeType")},
-		}
-		if subnet := r.Text("subnetId"); subnet != "" { // Otherwise, EC2 assumes the default VPC.
-			params.Set("SubnetId", subnet)
-		}
-		return "RunInstances", withTags(params, r, "instance", "volume")
-	}
-	return "", nil
-}
-
-func withTags(params url.Values, r account.Resource, resourceTypes ...string) url.Values {
-	paths := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Inputs)), func(path string) bool { return !strings.HasPrefix(path, "tags.") })
-	for i, resourceType := range resourceTypes {
-		prefix := fmt.Sprintf("TagSpecification.%d.", i+1)
-		params.Set(prefix+"ResourceType", resourceType)
-		for j, path := range paths {
-			params.Set(fmt.Sprintf("%sTag.%d.Key", prefix, j+1), strings.TrimPrefix(path, "tags."))
-			params.Set(fmt.Sprintf("%sTag.%d.Value", prefix, j+1), r.Text(path))
-		}
-	}
-	return params
-}
 
 func (*client) Machine(r account.Resource) (account.Machine, bool) {
 	return account.Machine{

@@ -10,14 +10,16 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// instanceProfiles returns the name of the instance profile for each node role.
-func (b *builder) instanceProfiles() (map[inventory.Role]pulumi.StringInput, error) {
+// instanceProfiles creates the instance profile for each node role.
+func (b *builder) instanceProfiles() error {
 	controlPlane, err := b.instanceProfile(b.long("control-plane"), b.withAutoscaling(controlPlanePolicy(b.name, b.a.Region)), b.a.IAM.ControlPlane)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	worker, err := b.instanceProfile(b.long("worker"), workerPolicy(), b.a.IAM.Workers)
-	return map[inventory.Role]pulumi.StringInput{inventory.ControlPlane: controlPlane, inventory.Worker: worker}, err
+	b.profiles = map[inventory.Role]pulumi.StringInput{inventory.ControlPlane: controlPlane, inventory.Worker: worker}
+	b.ready = append(b.ready, b.roles...)
+	return err
 }
 
 func (b *builder) instanceProfile(name string, policy document, custom spec.AWSRole, opts ...pulumi.ResourceOption) (pulumi.StringInput, error) {
@@ -38,6 +40,7 @@ func (b *builder) instanceProfile(name string, policy document, custom spec.AWSR
 	if err != nil {
 		return nil, err
 	}
+	b.roles = append(b.roles, profile)
 	return profile.Name, nil
 }
 

@@ -33,6 +33,7 @@ func TestRoleFileIsWhatTheProgramNeeds(t *testing.T) {
 	cloudtest.Permissions(t, role.IncludedPermissions, Types(), map[string][]string{
 		"": {
 			"compute.globalOperations.get", "compute.regionOperations.get", "compute.zoneOperations.get", "compute.projects.get", "compute.regions.get", "compute.zones.get",
+			"orgpolicy.policy.get",
 			"compute.regions.list", // pulumi-gcp validates the region
 		},
 		recordType:         nil, // granted on the zone

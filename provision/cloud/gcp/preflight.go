@@ -56,6 +56,11 @@ func (c *client) CheckAccess(ctx context.Context, created []account.Resource, re
 		report.Unchecked("the permissions", err)
 	}
 	report.Denied(missing...)
+	if err == nil { // The policies are in the same API.
+		if err := c.checkOrgPolicies(ctx, created, report); err != nil {
+			report.Unchecked("the organization policies", err)
+		}
+	}
 	return nil
 }
 
