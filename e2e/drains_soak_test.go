@@ -111,7 +111,7 @@ func taintsAndLabelsRollOut(t *testing.T, c *harness.Cluster) {
 	}
 
 	c.Edit(t, "labels: {tier: edge}", "taints: [{key: dedicated, value: b, effect: NoExecute}]")
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, "no other node matches their tolerations, node selectors and volumes: Deployment default/shop")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, "Deployment default/shop", "--skip-check workloads")
 	if got := nodes("taints"); got != "" {
 		t.Fatalf("the refused run set taints: %s", got)
 	}

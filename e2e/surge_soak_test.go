@@ -249,7 +249,7 @@ func podsWithoutASurgeAreEvicted(t *testing.T, c *harness.Cluster) {
 	defer c.Kubectl(t, "delete", "quota", "pods")
 	c.Kubectl(t, "wait", "quota/pods", fmt.Sprint("--for=jsonpath={.status.used.pods}=", int(surgeServices)))
 	withoutOutage(t, c, func() {
-		c.CLI(t, "reboot", c.Spec, "--yes", "--allow", "drains,restarts", node).Exits(t, 1).Says(t, "--allow excludes downtime", "exceeds a ResourceQuota")
+		c.CLI(t, "reboot", c.Spec, "--yes", "--allow", "drains,restarts", node).Exits(t, 3).Says(t, "take down Deployment default/http-0")
 	})
 	c.Kubectl(t, "patch", "deployment/http-0", "--patch", `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`)
 	c.CLI(t, "reboot", c.Spec, "--yes", node).Exits(t, 0).Says(t, "allows no extra pod, so they will be down during the drain: Deployment default/http-0")

@@ -14,13 +14,14 @@ const (
 	Restart  DisruptionKind = "restart"  // A step has ended a running process.
 	Drain    DisruptionKind = "drain"    // A step has evicted a pod.
 	Deletion DisruptionKind = "deletion" // A step has deleted a Node or a host's installation.
+	Outage   DisruptionKind = "outage"   // A step has evicted the last ready pod of a Deployment.
 )
 
 // Disruption is what a site has seen a run do to a host.
 type Disruption struct {
 	Kind      DisruptionKind
 	Host      string
-	Component string // of a Restart
+	Component string // of a Restart, or the workload of an Outage
 }
 
 func (d Disruption) String() string {
@@ -68,6 +69,8 @@ func (i impact) names(labels []string, host, component string) bool {
 // covers reports whether the impact announces a disruption. A host that is added, removed or replaced may suffer any.
 func (i impact) covers(d Disruption) bool {
 	switch {
+	case d.Kind == Outage: // Its pod may have moved since the plan.
+		return i.names([]string{"Workloads down"}, d.Component, "")
 	case i.names(wholeHost, d.Host, ""):
 		return true
 	case d.Kind == Restart:
@@ -76,6 +79,16 @@ func (i impact) covers(d Disruption) bool {
 		return i.names(drainLabels, d.Host, "") || i.names([]string{"Restarts"}, d.Host, "pods")
 	}
 	return false
+}
+
+// UnwarnedOutages returns the outages that no warning in the output of a reboot names. A reboot prints no impact.
+func UnwarnedOutages(seen []Disruption, output string) (out []string) {
+	for _, d := range seen {
+		if d.Kind == Outage && !regexp.MustCompile(`will be down[^:]*:[^\n]* `+regexp.QuoteMeta(d.Component)).MatchString(output) {
+			out = append(out, d.String())
+		}
+	}
+	return out
 }
 
 // Unannounced returns the disruptions that the first impact in a command's output does not name.

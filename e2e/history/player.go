@@ -165,10 +165,14 @@ func (p *Player) cli(words ...string) Result {
 	}
 	// The first plan cannot foresee a fault, or the objects in a backup.
 	foreseeable := during == nil && len(p.faults) == 0 && !p.restoring && !strings.Contains(said, "Incomplete:")
-	printsImpact := !strings.HasPrefix(line, "reboot") && !strings.Contains(line, "-o json")
-	if more := Unannounced(p.Disruptions(), said); len(more) > 0 && foreseeable && printsImpact {
+	printsImpact := !strings.Contains(line, "-o json")
+	unannounced := Unannounced
+	if strings.HasPrefix(line, "reboot") {
+		unannounced = UnwarnedOutages
+	}
+	if more := unannounced(p.Disruptions(), said); len(more) > 0 && foreseeable && printsImpact {
 		p.T.Log(said[:min(len(said), 1500)])
-		p.broken("the confirmed impact names every restart, drain and deletion", more...)
+		p.broken("the confirmed impact names every restart, drain, outage and deletion", more...)
 	}
 	if _, more, exceeds := strings.Cut(said, ExceedsConfirmation); exceeds && foreseeable { // The site cannot see a loss of access.
 		p.broken("no later plan exceeds the confirmed impact", more[:min(len(more), 300)])

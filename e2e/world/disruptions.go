@@ -4,6 +4,9 @@ import (
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
 	"clusterctl/e2e/history"
 )
 
@@ -34,4 +37,12 @@ func (m *machine) recordingRestarts(do func() error) error {
 		}
 	}
 	return err
+}
+
+// recordOutage records the tenant's Deployment whose last ready pod has just been evicted.
+func (q *request) recordOutage(evicted *corev1.Pod) {
+	d := get[*appsv1.Deployment](q.storage, "deployments", "default", evicted.Labels["app"])
+	if d != nil && evicted.Namespace == d.Namespace && podReady(evicted) && count(q.storage.podsOf(d.Namespace, d.Spec.Selector), podReady) == 0 {
+		q.disrupt(history.Outage, evicted.Spec.NodeName, d.Namespace+"/"+d.Name)
+	}
 }

@@ -74,6 +74,7 @@ func (q request) serve() (out runtime.Object, err error) {
 		case err != nil || q.session.console:
 		case q.part == "eviction" && old.GetLabels()["pod-template-hash"] != "clusterctl-detached": // An earlier drain may have replaced a detached pod.
 			q.disrupt(history.Drain, old.(*corev1.Pod).Spec.NodeName, "")
+			q.recordOutage(old.(*corev1.Pod))
 		case q.resource == "nodes" && q.Method == http.MethodDelete:
 			q.disrupt(history.Deletion, q.name, "")
 		}

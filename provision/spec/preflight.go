@@ -74,7 +74,7 @@ func PreflightChecks() []PreflightCheck {
 		{"control-plane-load", "etcd is less than 80% full, and the API servers neither delay nor reject requests"},
 		{"cordons", "no node is left cordoned"},
 		{"deprecated-apis", "no client uses an API that the target version removes"},
-		{"displaced-pods", "pods that new taints or labels remove from a node can run on another node"},
+		{"displaced-pods", "evicted and restarted pods can start again"},
 		{"endpoint", "clients can reach the API at its endpoint"},
 		{"etcd-members", "etcd has quorum"},
 		{"etcd-space", "etcd is within its quota and accepts writes"},

@@ -20,7 +20,7 @@ func shownImpact(i *workflow.Impact) *view.Impact {
 	return &view.Impact{
 		NewCluster: i.NewCluster, Version: i.Version, PreviousVersions: i.PreviousVersions,
 		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
-		Drains: i.Drains, Evictions: i.Evictions, Restarts: i.Restarts, Stops: i.Stops, Outages: i.Outages, Budgets: i.Budgets,
+		Drains: i.Drains, Evictions: i.Evictions, Restarts: i.Restarts, Stops: i.Stops, Outages: i.Outages, Stranded: i.Stranded, Budgets: i.Budgets,
 		APIDowntime: i.APIDowntime, Grants: i.Grants, DeletedData: deleted, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
 		Withdrawals: slices.Clone(i.Withdrawals), OtherEffects: otherEffects(i.OfContent), Kinds: i.Kinds(),
 		AddedRecipients: i.Recipients.Added, RemovedRecipients: i.Recipients.Removed, DecryptsState: i.Recipients.Decrypts,

@@ -91,7 +91,8 @@ func TestRunDoesNotWaitForAWorkloadThatItUnblocksLater(t *testing.T) {
 		s.edit("controlPlane: {", "controlPlane: {schedulable: false, ")
 		s.edit("{name: default,", "{name: default, taints: [{key: dedicated, effect: NoSchedule}],")
 		s.exits(0, "up --yes")
-		s.exits(1, "reboot SPEC cp-1 --yes", "cannot be scheduled")
+		s.requireUnchanged(1, "reboot SPEC cp-1 --yes", "Deployment default/app", "--skip-check workloads")
+		s.exits(1, "reboot SPEC cp-1 --yes --skip-check displaced-pods", "cannot be scheduled")
 
 		s.edit("schedulable: false", "schedulable: true")
 		s.exits(0, "up --yes")

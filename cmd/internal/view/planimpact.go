@@ -38,7 +38,8 @@ type Impact struct {
 	RemovedRecipients []string `json:"removedRecipients"`
 	DecryptsState     bool     `json:"decryptsState"` // the keys will be stored without encryption
 
-	Budgets []check.SatisfiedBudget `json:"satisfiedBudgets"`
+	Budgets  []check.SatisfiedBudget `json:"satisfiedBudgets"`
+	Stranded []check.Outage          `json:"strandedWorkloads"` // that cannot start again
 }
 
 // PlannedHost is a host that a run adds, removes or replaces.
@@ -64,6 +65,13 @@ func otherEffectItems(effects []OtherEffect, names func([]string) string) (out [
 		out = append(out, text)
 	}
 	return out
+}
+
+func outageItems(all []check.Outage) (items []string) {
+	for _, o := range all {
+		items = append(items, fmt.Sprintf("%s %s/%s on %s (%s)", o.Kind, o.Namespace, o.Name, o.Node, o.Reason))
+	}
+	return items
 }
 
 // withdrawalItems starts with the items that have known users, because a long list is truncated.
@@ -118,7 +126,7 @@ const keyAccessLabel = "Key access"
 
 // rows returns the topics that apply. An incomplete plan does not claim that there is no restart or downtime.
 func (i Impact) rows(much detail) []impactRow {
-	var version, drains, evictions, budgets, outages, flags []string
+	var version, drains, evictions, budgets, flags []string
 	switch {
 	case i.NewCluster:
 		version = []string{i.Version + " (new cluster)"}
@@ -138,9 +146,6 @@ func (i Impact) rows(much detail) []impactRow {
 	for _, b := range i.Budgets {
 		budgets = append(budgets, fmt.Sprintf("for PodDisruptionBudget %s/%s on %s", b.Namespace, b.Name, b.Node))
 	}
-	for _, o := range i.Outages {
-		outages = append(outages, fmt.Sprintf("%s %s/%s on %s (%s)", o.Kind, o.Namespace, o.Name, o.Node, o.Reason))
-	}
 	if len(i.RequiredFlags) > 0 {
 		flags = []string{strings.Join(i.RequiredFlags, " ")}
 	}
@@ -159,7 +164,8 @@ func (i Impact) rows(much detail) []impactRow {
 		{"Restarts", restarts},
 		{"Stops", interruptions(i.Stops, names)},
 		{"API downtime", downtime},
-		{"Workloads down", outages},
+		{"Workloads down", outageItems(i.Outages)},
+		{"Cannot restart", outageItems(i.Stranded)},
 		{"Access granted", grantItems(i.Grants)},
 		{"Taken away", withdrawalItems(i.Withdrawals, much)},
 		{keyAccessLabel, i.keyAccess()},

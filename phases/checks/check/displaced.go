@@ -11,12 +11,9 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/remedy"
-	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
 
@@ -48,48 +45,8 @@ func displacedStuck(ctx context.Context, in Input) []finding.Finding {
 	return foreseeStuck(ctx, in.Kube, options, slices.Sorted(maps.Keys(displaced)))
 }
 
-// strandedPods reports the workloads whose displaced pods no node accepts after the run. The rollout would evict them,
-// and then wait for them in vain.
-func strandedPods(ctx context.Context, in Input) ([]finding.Finding, error) {
-	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
-	defer cancel()
-	volumes, err := kube.ReadVolumeReach(ctx, in.Kube)
-	if err != nil {
-		return nil, err
-	}
-	nodes := in.nodesAfter()
-	var stranded []disruption.Workload
-	for _, d := range Displaced(in.Planned, in.Observed) {
-		for _, p := range d.Pods {
-			w := disruption.OwnerOf(&p)
-			if kube.DaemonPod(&p) || metav1.GetControllerOfNoCopy(&p) == nil || slices.Contains(stranded, w) {
-				continue
-			}
-			if !slices.ContainsFunc(nodes, func(n *corev1.Node) bool { return kube.Accepts(n, &p) && volumes.Allows(n, &p) }) {
-				stranded = append(stranded, w)
-			}
-		}
-	}
-	if len(stranded) == 0 {
-		return nil, nil
-	}
-	slices.SortFunc(stranded, disruption.Workload.Compare)
-	f := finding.Finding{Check: "displaced-pods", Severity: finding.SeverityError,
-		Message: "the new taints evict pods of these workloads, and no other node matches their tolerations, node selectors and volumes: " + workloadNames(stranded),
-		Remedy:  remedy.Do("give the pods a toleration first, or add nodes that accept them").Then("to evict them anyway, add --skip-check workloads")}
-	awaited := func(w disruption.Workload) bool { return !in.Cluster.Spec.SkipsWait(spec.WorkloadsCheck, w.Target()) }
-	if !slices.ContainsFunc(stranded, awaited) || in.Cluster.Spec.WorkloadTimeout() == 0 {
-		f.Severity, f.Remedy = finding.SeverityWarning, nil
-	}
-	return []finding.Finding{f}, nil
-}
-
-func (in Input) nodesAfter() []*corev1.Node {
-	return NodesAfter(in.Observed.Nodes.Items, in.Cluster.Inventory, in.Planned)
-}
-
-// NodesAfter returns the nodes of an inventory as a plan leaves them.
-func NodesAfter(before []corev1.Node, inv inventory.Inventory, planned []engine.Planned) []*corev1.Node {
+// nodesAfter returns the nodes of an inventory as a plan leaves them.
+func nodesAfter(before []corev1.Node, inv inventory.Inventory, planned []engine.Planned) []*corev1.Node {
 	nodes, platform := map[string]*corev1.Node{}, map[string]string{}
 	for _, n := range before {
 		if _, stays := inv.Get(n.Name); !stays {

@@ -87,13 +87,12 @@ func TestTaintsThatStrandPodsAreRefused(t *testing.T) {
 	} {
 		in := twoWorkers(t, tt.nodes, tt.pod, claim, volume)
 		in.Cluster.Spec.SkipFlags = tt.skip
-		found, err := strandedPods(t.Context(), in)
-		if err != nil || (len(found) > 0) != (tt.want != "") {
-			t.Fatalf("%s: findings %v, error %v", name, found, err)
+		found := strandedPods(t.Context(), in)
+		if (len(found) > 0) != (tt.want != "") {
+			t.Fatalf("%s: findings %v", name, found)
 		}
 		for _, f := range found {
-			const remedy = "give the pods a toleration first, or add nodes that accept them; to evict them anyway, add --skip-check workloads"
-			if f.Severity != tt.want || !strings.HasSuffix(f.Message, ": StatefulSet shop/db") || (f.Remedy.String() == remedy) != (tt.want == finding.SeverityError) {
+			if f.Severity != tt.want || !strings.HasSuffix(f.Message, ": StatefulSet shop/db") || strings.Contains(f.Remedy.String(), "--skip-check workloads") != (tt.want == finding.SeverityError) {
 				t.Errorf("%s: finding %+v", name, f)
 			}
 		}

@@ -85,51 +85,84 @@ type SatisfiedBudget struct {
 type Workloads struct {
 	Outages []Outage
 	Budgets []SatisfiedBudget
+	// Stranded has the workloads with a pod that cannot start again.
+	Stranded []Outage
 }
 
 // add records a harm if it belongs to the impact. to may be nil.
 func (to *Workloads) add(node string, harm disruption.Harm, w disruption.Workload) {
 	switch reason, down := outageReasons[harm]; {
 	case to == nil:
+	case harm == disruption.Stranded:
+		to.Stranded = appendOnce(to.Stranded, Outage{w.Kind, w.Namespace, w.Name, node, "no node or quota admits its pod"})
+	case harm == disruption.LeftBehind:
+		to.Stranded = appendOnce(to.Stranded, Outage{w.Kind, w.Namespace, w.Name, node, "its volume is removed"})
 	case down:
-		to.Outages = append(to.Outages, Outage{w.Kind, w.Namespace, w.Name, node, reason})
+		to.Outages = appendOnce(to.Outages, Outage{w.Kind, w.Namespace, w.Name, node, reason})
 	case harm == disruption.Satisfied:
 		to.Budgets = append(to.Budgets, SatisfiedBudget{w.Namespace, w.Name, node})
 	}
 }
 
+// appendOnce skips an outage that the check has already found before the run took its lock.
+func appendOnce(list []Outage, o Outage) []Outage {
+	if slices.Contains(list, o) {
+		return list
+	}
+	return append(list, o)
+}
+
 // outageReasons has the harms that take a workload down.
 var outageReasons = map[disruption.Harm]string{
 	disruption.NoRoom: "no room", disruption.Volume: "its volume", disruption.Strategy: "its strategy", disruption.Budget: "its budget",
-	disruption.Down: "no other replica",
+	disruption.Quota: "its quota", disruption.Affinity: "its anti-affinity", disruption.Down: "no other replica",
 }
 
 // workloadDowntime names the workloads that a run hurts.
 func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
+	forecast, evicting, err := predict(ctx, in)
+	if err != nil {
+		return unknownDowntime(err)
+	}
+	return describeForecast(in, forecast, func(node string) string {
+		if evicting[node] {
+			return byDrain
+		}
+		return byReboot
+	})
+}
+
+// predict returns the forecast of the run, and the nodes on which it evicts pods.
+func predict(ctx context.Context, in Input) (disruption.Forecast, map[string]bool, error) {
 	ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 	defer cancel()
-	f := finding.Finding{Check: "workload-downtime", Severity: finding.SeverityWarning}
 	fate, evicting := fates(in)
 	s := in.Cluster.Spec
-	longGrace := cmp.Or(s.MaxGracePeriod(), max(usualGrace, s.DrainTimeout()))
-	forecast, err := disruption.Predict(ctx, in.Kube, disruption.Drains{Fate: fate, Groups: drainGroups(in, evicting), Nodes: schedulable(in), Surge: drain.SurgeOf(s), LongGrace: longGrace})
-	if err != nil {
-		f.Message = fmt.Sprintf("cannot check which workloads will be down: %v", err)
-		return []finding.Finding{f}
-	}
-	var out []finding.Finding
+	forecast, err := disruption.Predict(ctx, in.Kube, disruption.Drains{Fate: fate, Groups: drainGroups(in, evicting), Nodes: placementNodes(in), Surge: drain.SurgeOf(s), LongGrace: longGrace(s)})
+	return forecast, evicting, err
+}
+
+const downtimeCheck = "workload-downtime"
+
+func unknownDowntime(err error) []finding.Finding {
+	return []finding.Finding{{Check: downtimeCheck, Severity: finding.SeverityWarning, Message: fmt.Sprintf("cannot check which workloads will be down: %v", err)}}
+}
+
+// describeForecast records a forecast for the impact, and returns its warnings.
+func describeForecast(in Input, forecast disruption.Forecast, cause func(node string) string) (out []finding.Finding) {
 	for _, h := range in.Cluster.Known().Hosts {
 		for _, harm := range slices.Sorted(maps.Keys(forecast[h.Name])) {
 			for _, w := range forecast[h.Name][harm] {
 				in.Workloads.add(h.Name, harm, w)
 			}
-			if harm == disruption.Satisfied {
+			f := finding.Finding{Check: downtimeCheck, Severity: finding.SeverityWarning, Host: h.Name}
+			switch harm {
+			case disruption.Satisfied, disruption.Stranded, disruption.LeftBehind: // The impact and other checks name them.
 				continue
-			}
-			f.Host = h.Name
-			f.Message, f.Remedy = describeHarm(harm, evicting[h.Name])
-			if harm == disruption.Lingers {
-				f.Message, f.Remedy = describeGrace(s, longGrace)
+			case disruption.Lingers:
+				f.Message, f.Remedy = describeGrace(in.Cluster.Spec)
+			default:
+				f.Message, f.Remedy = describeHarm(harm, cause(h.Name))
 			}
 			f.Message += ": " + workloadNames(forecast[h.Name][harm])
 			out = append(out, f)
@@ -141,8 +174,14 @@ func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
 // usualGrace is the longest grace period that common databases and CI runners have by default.
 const usualGrace = time.Hour
 
-// describeGrace describes the workloads whose grace period is above a threshold.
-func describeGrace(s *spec.Cluster, threshold time.Duration) (string, remedy.Steps) {
+// longGrace is the longest grace period that a plan does not report.
+func longGrace(s *spec.Cluster) time.Duration {
+	return cmp.Or(s.MaxGracePeriod(), max(usualGrace, s.DrainTimeout()))
+}
+
+// describeGrace describes the workloads with a long grace period.
+func describeGrace(s *spec.Cluster) (string, remedy.Steps) {
+	threshold := longGrace(s)
 	if s.MaxGracePeriod() > 0 {
 		return fmt.Sprintf("the drain will shorten the grace period of these workloads to %s (spec.upgradePolicy.maxGracePeriod)", threshold), nil
 	}
@@ -150,10 +189,17 @@ func describeGrace(s *spec.Cluster, threshold time.Duration) (string, remedy.Ste
 		remedy.Do("to limit the wait, set spec.upgradePolicy.maxGracePeriod or pass --deadline")
 }
 
-func describeHarm(h disruption.Harm, drained bool) (string, remedy.Steps) {
-	during, letFinish := "the reboot", remedy.Steps(nil)
-	if drained {
-		during, letFinish = "the drain", remedy.Do("to let them finish, select their pods in spec.upgradePolicy.waitForPods")
+// The causes of a harm, as messages name them.
+const (
+	byDrain   = "the drain"
+	byReboot  = "the reboot"
+	byRestart = "the restart of pods"
+)
+
+func describeHarm(h disruption.Harm, during string) (string, remedy.Steps) {
+	var letFinish remedy.Steps
+	if during == byDrain {
+		letFinish = remedy.Do("to let them finish, select their pods in spec.upgradePolicy.waitForPods")
 	}
 	switch h {
 	case disruption.Fails:
@@ -166,6 +212,12 @@ func describeHarm(h disruption.Harm, drained bool) (string, remedy.Steps) {
 		return "these workloads have a volume that only one node or pod can use, so they will be down during " + during, nil
 	case disruption.Strategy:
 		return "the strategy of these Deployments allows no extra pod, so they will be down during " + during, nil
+	case disruption.Quota:
+		return "a ResourceQuota allows these Deployments no extra pod, so they will be down during " + during, nil
+	case disruption.Affinity:
+		return "the anti-affinity of these Deployments allows no extra pod, so they will be down during " + during, nil
+	case disruption.Stalls:
+		return "a ResourceQuota allows these Deployments no extra pod, so their rolling update will not progress", remedy.Do("raise the quota, or set maxUnavailable")
 	case disruption.Budget:
 		return "the PodDisruptionBudgets of these Deployments rule out an extra pod, so they will be down if the drain removes their pods", nil
 	case disruption.Reduced:

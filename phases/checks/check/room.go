@@ -13,30 +13,39 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/kube"
+	"clusterctl/phases/clients/placement"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/engine/disruption"
+	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 )
 
-// schedulable returns the nodes that can take evicted pods, including the standby hosts that the autoscaler starts for them.
-func schedulable(in Input) []*corev1.Node {
+// placementNodes returns no nodes if they are unknown.
+func placementNodes(in Input) placement.Nodes {
 	if in.Observed.Nodes == nil {
-		return nil
+		return placement.Nodes{}
 	}
-	c := in.Cluster
-	nodes := slices.DeleteFunc(in.nodesAfter(), func(n *corev1.Node) bool {
-		down := len(n.Status.Conditions) > 0 && kube.NodeReady(n) != nil
-		return down || c.OnStandby(n.Name) || n.Spec.Unschedulable && !kube.CordonedByUs(n)
-	})
-	slices.SortFunc(nodes, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
+	return PlacementNodes(in.Cluster, in.Observed.Nodes.Items, in.Planned)
+}
+
+// PlacementNodes returns the nodes before and after a plan.
+func PlacementNodes(c *cluster.Model, before []corev1.Node, planned []engine.Planned) (out placement.Nodes) {
+	for i := range before {
+		out.Before = append(out.Before, &before[i])
+	}
+	out.After = slices.DeleteFunc(nodesAfter(before, c.Inventory, planned), func(n *corev1.Node) bool { return c.OnStandby(n.Name) })
+	slices.SortFunc(out.After, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
 	for _, h := range c.Inventory.Nodes() {
-		if c.OnStandby(h.Name) {
+		if c.OnStandby(h.Name) { // The autoscaler starts it for a pod that it accepts.
 			blank := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: h.Name, Labels: map[string]string{corev1.LabelHostname: h.Name, corev1.LabelOSStable: "linux"}}}
-			nodes = append(nodes, kube.NodeAfter(blank, kubernetes.Node(c.Node(h)).(resource.Node)))
+			out.After = append(out.After, kube.NodeAfter(blank, kubernetes.Node(c.Node(h)).(resource.Node)))
 		}
 	}
-	return nodes
+	out.Open = slices.DeleteFunc(slices.Clone(out.After), func(n *corev1.Node) bool {
+		down := len(n.Status.Conditions) > 0 && kube.NodeReady(n) != nil
+		return down || n.Spec.Unschedulable && !kube.CordonedByUs(n)
+	})
+	return out
 }
 
 // drainGroups returns the nodes that are without pods at the same time: those that leave the cluster, and as many others as
@@ -67,17 +76,17 @@ func drainOptions(in Input) drain.Options {
 		return o
 	}
 	var reading fanout.Mutex
-	var room *disruption.Room
+	var room *placement.Room
 	o.Surge.Fits = func(ctx context.Context, p *corev1.Pod) (fits bool, err error) {
 		reading.Lock()
 		defer reading.Unlock()
 		if room == nil {
-			if room, err = disruption.ReadRoom(ctx, in.Kube, schedulable(in), nil); err != nil {
+			if room, err = placement.Read(ctx, in.Kube, placementNodes(in), nil); err != nil {
 				room = nil
 				return false, err
 			}
 		}
-		return room.FitsElsewhere(p), nil
+		return room.Beside(p) == placement.Placed, nil
 	}
 	return o
 }
@@ -94,5 +103,5 @@ func Opening(in Input) []*corev1.Node {
 			changed[want.Host] = true
 		}
 	}
-	return slices.DeleteFunc(in.nodesAfter(), func(n *corev1.Node) bool { return !changed[n.Name] })
+	return slices.DeleteFunc(nodesAfter(in.Observed.Nodes.Items, in.Cluster.Inventory, in.Planned), func(n *corev1.Node) bool { return !changed[n.Name] })
 }

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
 
+	"clusterctl/phases/clients/placement"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision"
 	"clusterctl/provision/remedy"
@@ -36,9 +36,7 @@ type Input struct {
 	Steps    []plan.Step
 	Provider []provision.Change
 	Contents map[string][]byte // of the live files that the steps update, by their checksums
-	// Nodes is the current nodes, and NodesAfter is how the run leaves them.
-	Nodes      []corev1.Node
-	NodesAfter []*corev1.Node
+	Nodes    placement.Nodes
 
 	API kubernetes.Interface // nil if it does not respond
 	// Get reads the live object with the API version, kind, namespace and name of another.

@@ -16,6 +16,7 @@ import (
 	"clusterctl/components/containerd"
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/kube"
+	"clusterctl/phases/clients/placement"
 	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/remedy"
@@ -108,11 +109,11 @@ func (f *finder) unplanned(titles []string) []string {
 func (f *finder) fromNodes(ctx context.Context) []Withdrawal {
 	var lost, changed []*corev1.Node
 	causes := map[string]bool{}
-	for i := range f.Nodes {
-		was := schedulable(&f.Nodes[i])
+	after := placement.Lasting(f.Nodes.After...)
+	for _, was := range placement.Lasting(f.Nodes.Before...) {
 		changes := []string{"node " + was.Name}
-		if n := slices.IndexFunc(f.NodesAfter, func(n *corev1.Node) bool { return n.Name == was.Name }); n >= 0 {
-			if changes = nodeChanges(was, schedulable(f.NodesAfter[n])); len(changes) > 0 {
+		if n := slices.IndexFunc(after, func(n *corev1.Node) bool { return n.Name == was.Name }); n >= 0 {
+			if changes = nodeChanges(was, after[n]); len(changes) > 0 {
 				changed = append(changed, was)
 			}
 		} else if !slices.ContainsFunc(f.Steps, func(s plan.Step) bool { return s.Key == resource.NoNode{Name: was.Name}.Key() }) {
@@ -128,16 +129,14 @@ func (f *finder) fromNodes(ctx context.Context) []Withdrawal {
 	if len(lost) == 0 {
 		return nil
 	}
-	var volumes kube.VolumeReach
+	var volumes placement.Volumes
 	var unread error
 	if len(changed) > 0 && f.API != nil { // Another check guards the volumes of removed nodes.
-		volumes, unread = kube.ReadVolumeReach(ctx, f.API)
+		volumes, unread = placement.ReadVolumes(ctx, f.API)
 	}
 	users, err := f.workloadsWith(ctx, func(p *corev1.Pod) bool {
-		accepts := func(n *corev1.Node) bool { return kube.Accepts(schedulable(n), p) }
-		runs := func(n *corev1.Node) bool { return accepts(n) && volumes.Allows(n, p) }
-		return slices.ContainsFunc(lost, accepts) && !slices.ContainsFunc(f.NodesAfter, accepts) ||
-			slices.ContainsFunc(changed, runs) && !slices.ContainsFunc(f.NodesAfter, runs)
+		why := volumes.Among(after, p)
+		return why == placement.NoNode && volumes.Among(lost, p) != placement.NoNode || why != placement.Placed && volumes.Among(changed, p) == placement.Placed
 	})
 	names := slices.Sorted(maps.Keys(causes))
 	if most := 3; len(names) > most {
@@ -152,24 +151,14 @@ func (f *finder) fromPlacement() (out []Withdrawal) {
 	for _, s := range f.Steps {
 		m, _ := s.Want.(resource.Manifest)
 		var d appsv1.Deployment // A DaemonSet has the same template.
-		if m.PodSettings == "" || len(f.NodesAfter) == 0 || runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object.Object, &d) != nil {
+		if m.PodSettings == "" || len(f.Nodes.After) == 0 || runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object.Object, &d) != nil {
 			continue
 		}
-		accepts := func(n *corev1.Node) bool {
-			return kube.Accepts(schedulable(n), &corev1.Pod{Spec: d.Spec.Template.Spec})
-		}
-		if s.Verb == plan.Update && !slices.ContainsFunc(f.NodesAfter, accepts) {
+		if s.Verb == plan.Update && (placement.Volumes{}).Among(placement.Lasting(f.Nodes.After...), &corev1.Pod{Spec: d.Spec.Template.Spec}) != placement.Placed {
 			out = append(out, Withdrawal{Code: "all-nodes", What: "all nodes", Users: []string{m.Title()},
 				Remedy: remedy.Do("its new pods will match no node, so correct the nodeSelector or the tolerations in %s", m.PodSettings)})
 		}
 	}
-	return out
-}
-
-// schedulable returns a node without the taints that Kubernetes sets for its current condition.
-func schedulable(n *corev1.Node) *corev1.Node {
-	out := &corev1.Node{ObjectMeta: n.ObjectMeta}
-	out.Spec.Taints = slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(t corev1.Taint) bool { return strings.HasPrefix(t.Key, "node.kubernetes.io/") })
 	return out
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/kube"
+	"clusterctl/phases/clients/placement"
 )
 
 // surge knows which workloads an extra replica keeps available. It is nil if the run does not surge.
@@ -53,10 +54,10 @@ func (s *surge) judge(p *corev1.Pod) {
 	}
 }
 
-// overlapFields reduces a pod to the fields that drain.Overlap reads.
+// overlapFields reduces a pod to its identity and the fields that drain.Overlap reads.
 func overlapFields(p *corev1.Pod) *corev1.Pod {
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name, Labels: p.Labels},
+		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name, Labels: p.Labels, Annotations: p.Annotations, OwnerReferences: p.OwnerReferences},
 		Spec:       corev1.PodSpec{NodeName: p.Spec.NodeName, Volumes: p.Spec.Volumes, Tolerations: p.Spec.Tolerations},
 	}
 }
@@ -81,32 +82,39 @@ func (s *surge) readOwners(ctx context.Context, api kubernetes.Interface, confin
 }
 
 // addSatisfied adds the budgets that an extra replica satisfies to a forecast.
-func (s *surge) addSatisfied(to Forecast, short map[types.NamespacedName]Shortage) {
+func (s *surge) addSatisfied(to Forecast, room *placement.Room, short map[types.NamespacedName]placement.Shortage) {
 	if s == nil {
 		return
 	}
 	for name, b := range s.budgeted {
-		if b.verdict == drain.ExtraNeeded && short[name] == Placed && s.overlap.Restriction(s.deployments[b.owner], b.pod) == drain.Unrestricted {
+		if b.verdict == drain.ExtraNeeded && short[name] == placement.Placed && room.Beside(b.pod) == placement.Placed &&
+			s.overlap.Restriction(s.deployments[b.owner], b.pod) == drain.Unrestricted {
 			to.add(b.pod.Spec.NodeName, Satisfied, Workload{"policy/v1", "PodDisruptionBudget", name.Namespace, b.budget})
 		}
 	}
 }
 
 // downtime returns why a workload is down when a drain evicts all of its ready replicas. p is one of them.
-func (s *surge) downtime(w Workload, p *corev1.Pod, short Shortage) (harm Harm, down bool) {
+func (s *surge) downtime(w Workload, p *corev1.Pod, room *placement.Room, short placement.Shortage) (harm Harm, down bool) {
 	restriction, verdict := drain.ByOwner, drain.ExtraOptional
 	if s != nil {
 		restriction, verdict = s.overlap.Restriction(s.deployments[w], p), s.budgeted[nameOf(p)].verdict
 	}
 	switch {
-	case short == NoNode || short == NoCapacity:
+	case short == placement.NoNode || short == placement.NoNeighbors || short == placement.NoCapacity:
 		return NoRoom, true
-	case short == VolumeIsLocal || restriction == drain.ByVolume:
+	case short == placement.VolumeIsLocal || restriction == drain.ByVolume:
 		return Volume, true
 	case restriction == drain.ByStrategy:
 		return Strategy, true
 	case verdict.Forbids():
 		return Budget, true
+	case restriction != drain.Unrestricted:
+		return Down, true
 	}
-	return Down, restriction != drain.Unrestricted
+	beside := room.Beside(p)
+	if beside == placement.OverQuota {
+		return Quota, true
+	}
+	return Affinity, beside == placement.NoNeighbors
 }

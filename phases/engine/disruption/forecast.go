@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/kube"
+	"clusterctl/phases/clients/placement"
 	"clusterctl/provision/fanout"
 )
 
@@ -34,11 +35,15 @@ type Harm uint8
 
 // Values of Harm, with the worst first.
 const (
-	Fails       Harm = iota // a Job has no retry left
+	Stranded    Harm = iota // a pod cannot start again after the run
+	LeftBehind              // a pod cannot start again, because its volume is on a node that leaves the cluster
+	Fails                   // a Job has no retry left
 	Lost                    // a pod has no controller
 	NoRoom                  // all ready replicas are on one node, and fit on no other
 	Volume                  // all ready replicas are on one node, and have a volume that only one node or pod can use
 	Strategy                // all ready replicas are on one node, and their Deployment allows no extra pod
+	Quota                   // all ready replicas are on one node, and a ResourceQuota allows no extra pod
+	Affinity                // all ready replicas are on one node, and their anti-affinity allows no extra pod
 	Budget                  // all ready replicas are on one node, and their PodDisruptionBudget allows no extra pod
 	Down                    // all ready replicas are on one node, and no replacement starts first
 	Reduced                 // the other nodes lack the capacity for some replicas
@@ -46,6 +51,7 @@ const (
 	Delays                  // the drain waits for a pod to finish
 	Lingers                 // an evicted pod has a grace period above Drains.LongGrace
 	Returns                 // a pod tolerates the cordon, so its replacement may be placed on the same node
+	Stalls                  // a rolling update needs an extra pod, which a ResourceQuota does not allow
 	Satisfied               // an extra replica satisfies a PodDisruptionBudget, which takes the place of the workload
 )
 
@@ -64,9 +70,9 @@ func (f Forecast) add(node string, h Harm, w Workload) {
 // Drains describes how a run disrupts the nodes.
 type Drains struct {
 	Fate   func(*corev1.Pod) Fate
-	Groups [][]string     // the nodes that are drained at the same time
-	Nodes  []*corev1.Node // that accept pods
-	Surge  *drain.Surge   // nil unless replacements start before the evictions
+	Groups [][]string // the nodes that are drained at the same time
+	Nodes  placement.Nodes
+	Surge  *drain.Surge // nil unless replacements start before the evictions
 	// LongGrace is the longest grace period that is not reported. Zero reports none.
 	LongGrace time.Duration
 }
@@ -76,11 +82,12 @@ func Predict(ctx context.Context, api kubernetes.Interface, run Drains) (Forecas
 	out := Forecast{}
 	confined := map[Workload]*corev1.Pod{} // a pod on the node on which the run stops all ready replicas; nil if there is no such node
 	jobs, evicted := map[Workload][]jobPod{}, map[types.NamespacedName]bool{}
+	var moved []*corev1.Pod
 	surge, err := newSurge(ctx, api, run.Surge)
 	if err != nil {
 		return nil, err
 	}
-	room, err := ReadRoom(ctx, api, run.Nodes, func(p *corev1.Pod) {
+	room, err := placement.Read(ctx, api, run.Nodes, func(p *corev1.Pod) {
 		if kube.NodeOwned(p) || kube.DaemonPod(p) {
 			return
 		}
@@ -89,6 +96,7 @@ func Predict(ctx context.Context, api kubernetes.Interface, run Drains) (Forecas
 			evicted[nameOf(p)] = f == Evicted || f == Awaited
 			if evicted[nameOf(p)] {
 				surge.judge(p)
+				moved = append(moved, overlapFields(p))
 			}
 			if first, seen := confined[w]; f == Kept || seen && (first == nil || first.Spec.NodeName != node) {
 				confined[w] = nil
@@ -118,10 +126,10 @@ func Predict(ctx context.Context, api kubernetes.Interface, run Drains) (Forecas
 		return nil, err
 	}
 	maps.DeleteFunc(confined, func(_ Workload, p *corev1.Pod) bool { return p == nil })
-	short := map[types.NamespacedName]Shortage{}
+	short := map[types.NamespacedName]placement.Shortage{}
 	for _, group := range run.Groups {
-		room.Place(group, func(p *corev1.Pod) bool { return evicted[nameOf(p)] }, func(p *corev1.Pod, why Shortage) {
-			if short[nameOf(p)] = why; why == NoCapacity && confined[OwnerOf(p)] == nil {
+		room.Place(group, func(p *corev1.Pod) bool { return evicted[nameOf(p)] }, func(p *corev1.Pod, why placement.Shortage) {
+			if short[nameOf(p)] = why; why == placement.NoCapacity && confined[OwnerOf(p)] == nil {
 				out.add(p.Spec.NodeName, Reduced, OwnerOf(p))
 			}
 		})
@@ -129,15 +137,31 @@ func Predict(ctx context.Context, api kubernetes.Interface, run Drains) (Forecas
 	if err := surge.readOwners(ctx, api, len(confined) > 0); err != nil {
 		return nil, err
 	}
-	surge.addSatisfied(out, short)
+	surge.addSatisfied(out, room, short)
+	out.addStranded(room, run.Nodes, moved)
 	for w, p := range confined {
 		if !evicted[nameOf(p)] {
 			out.add(p.Spec.NodeName, Down, w)
-		} else if harm, down := surge.downtime(w, p, short[nameOf(p)]); down {
+		} else if harm, down := surge.downtime(w, p, room, short[nameOf(p)]); down {
 			out.add(p.Spec.NodeName, harm, w)
 		}
 	}
 	return out, out.addJobs(ctx, api, jobs)
+}
+
+// addStranded adds the workloads of the pods that cannot start again. It judges nothing if the nodes are unknown.
+func (f Forecast) addStranded(room *placement.Room, nodes placement.Nodes, pods []*corev1.Pod) {
+	if len(nodes.Before) == 0 {
+		return
+	}
+	for _, p := range pods {
+		switch why := room.StartsAgain(p); {
+		case why == placement.VolumeIsLocal && !slices.ContainsFunc(nodes.After, func(n *corev1.Node) bool { return n.Name == p.Spec.NodeName }):
+			f.add(p.Spec.NodeName, LeftBehind, OwnerOf(p))
+		case why != placement.Placed:
+			f.add(p.Spec.NodeName, Stranded, OwnerOf(p))
+		}
+	}
 }
 
 func nameOf(p *corev1.Pod) types.NamespacedName {

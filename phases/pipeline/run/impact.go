@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"clusterctl/components/kubernetes"
 	"clusterctl/components/resource"
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/checks/withdrawal"
@@ -47,7 +46,7 @@ func (r *Run) impact() *session.Impact {
 	r.addHosts(out)
 	out.Evictions, out.Recipients = r.evictions(), r.Recipients
 	out.Grants = newGrants(c.OurAddons(), r.Planned)
-	out.Withdrawals, out.Outages, out.Budgets = r.withdrawals, r.workloads.Outages, r.workloads.Budgets
+	out.Withdrawals, out.Workloads = r.withdrawals, r.workloads
 	out.OfContent = r.contentEffects(out)
 	for _, w := range r.withdrawals {
 		if w.APIName != "" {
@@ -136,12 +135,7 @@ func (r *Run) findWithdrawals(ctx context.Context) []withdrawal.Withdrawal {
 		in.API, in.Get = e.Kube, e.Kube.Get
 	}
 	if r.Observed.Nodes != nil {
-		in.Nodes, in.NodesAfter = r.Observed.Nodes.Items, check.NodesAfter(r.Observed.Nodes.Items, c.Inventory, r.Planned)
-		for _, h := range c.Inventory.Nodes() {
-			if c.OnStandby(h.Name) { // The autoscaler starts it for a pod that it accepts.
-				in.NodesAfter = append(in.NodesAfter, kube.NodeAfter(&corev1.Node{}, kubernetes.Node(c.Node(h)).(resource.Node)))
-			}
-		}
+		in.Nodes = check.PlacementNodes(c, r.Observed.Nodes.Items, r.Planned)
 	}
 	return withdrawal.Find(ctx, in)
 }

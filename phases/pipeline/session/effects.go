@@ -82,6 +82,10 @@ func (i *Impact) Effects() (out []Effect) {
 		workload := o.Kind + " " + o.Namespace + "/" + o.Name
 		add(Downtime, "outage "+workload, "take down "+workload, host)
 	}
+	for _, o := range i.Stranded {
+		workload := o.Kind + " " + o.Namespace + "/" + o.Name
+		add(Withdrawals, "strand "+workload, "stop a pod of "+workload+" that cannot start again", cluster)
+	}
 	for _, g := range i.Grants {
 		for _, subject := range g.Subjects {
 			what := strings.TrimSuffix("grant "+g.Role+" to "+subject+" in namespace "+g.Namespace, " in namespace ")

@@ -58,16 +58,15 @@ type Impact struct {
 	Evictions                []Eviction
 	Restarts, Stops          []Interruption
 	APIDowntime              []string // the reasons; empty if the API stays available
-	Outages                  []check.Outage
-	Budgets                  []check.SatisfiedBudget
-	Grants                   []resource.Grant
-	Recipients               state.Recipients // who can decrypt the cluster's keys
-	Withdrawals              []withdrawal.Withdrawal
-	DeletedData              []Data
-	OfSteps                  []Effect // those that the steps or the provider's changes show, such as deleted objects
-	OfContent                []Effect // those that the files and objects of the steps may have
-	RequiredFlags            []string // that "up" needs to apply the plan
-	Incomplete               bool     // some resources could not be inspected, so the impact may be larger
+	check.Workloads
+	Grants        []resource.Grant
+	Recipients    state.Recipients // who can decrypt the cluster's keys
+	Withdrawals   []withdrawal.Withdrawal
+	DeletedData   []Data
+	OfSteps       []Effect // those that the steps or the provider's changes show, such as deleted objects
+	OfContent     []Effect // those that the files and objects of the steps may have
+	RequiredFlags []string // that "up" needs to apply the plan
+	Incomplete    bool     // some resources could not be inspected, so the impact may be larger
 }
 
 // Data is something that a run destroys. Its fields are like those of Effect.

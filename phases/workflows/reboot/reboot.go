@@ -61,7 +61,7 @@ func Hosts(ctx context.Context, s session.Session, want Request, show func(Plan)
 // impact counts a host as rebooted even if --if-needed may spare it.
 func (p Plan) impact(c *cluster.Model) *session.Impact {
 	hosts := p.With(Verify)
-	out := &session.Impact{Drains: p.With(Drain), Outages: p.workloads.Outages, Budgets: p.workloads.Budgets,
+	out := &session.Impact{Drains: p.With(Drain), Workloads: p.workloads,
 		Restarts: []session.Interruption{{Component: "operating system", Hosts: hosts}}}
 	if planes := c.Inventory.ControlPlanes(); len(planes) == 1 && slices.Contains(hosts, planes[0].Name) {
 		out.APIDowntime = append(out.APIDowntime, "the only API server restarts")
