@@ -108,7 +108,10 @@ func unreachable(name string, err error) finding.Finding {
 		f.Message = fmt.Sprintf("cannot read the status of %s, because a command failed on the host:\n%s", name, cmp.Or(exit.Said(), fmt.Sprintf("exit code %d", exit.Code)))
 		return f
 	}
-	f.Message += strings.TrimPrefix(err.Error(), name+": ")
+	if other, ok := errors.AsType[*host.Error](err); ok && other.Host == name {
+		err = other.Err
+	}
+	f.Message += err.Error()
 	return f
 }
 

@@ -101,7 +101,7 @@ func explain(ctx context.Context, e *engine.Env, read reader, namespace, name st
 			continue
 		}
 		pod := podTitle(p)
-		shown := reason != nil && strings.Contains(reason.Error(), pod+": "+why)
+		shown := errors.Is(reason, troubledPod{pod, why})
 		switch warning := lastWarning(ctx, e.Kube, p, why); {
 		case warning == "" && shown:
 		case warning == "":
@@ -272,6 +272,16 @@ func lacksImage(p corev1.Pod) error {
 	return nil
 }
 
+// troubledPod is the pod that a wait for a workload names on its second line. The zero value names none.
+type troubledPod struct{ title, why string }
+
+func (p troubledPod) Error() string {
+	if p.why == "" {
+		return ""
+	}
+	return "\n" + p.title + ": " + p.why
+}
+
 // errAwaitsEviction prolongs a wait, because Kubernetes leaves pods on an unreachable node for five minutes by default.
 var errAwaitsEviction = errors.New("Kubernetes has not yet evicted the pods on unavailable nodes")
 
@@ -279,7 +289,7 @@ var errAwaitsEviction = errors.New("Kubernetes has not yet evicted the pods on u
 // with a pod less, which of one is none. A pod on a host that this run goes without is not waited for; one must be ready
 // in any case. The error tells what keeps the first pod that is not.
 func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, without func(node string) bool) error {
-	good, lost, trouble, serves := int32(0), int32(0), "", false
+	good, lost, trouble, serves := int32(0), int32(0), troubledPod{}, false
 	stranded := 0 // lost pods that Kubernetes will evict
 	for _, p := range pods {
 		why := podTrouble(p)
@@ -291,12 +301,12 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 				stranded++
 			}
 		case p.DeletionTimestamp != nil:
-		case why != "" && trouble == "":
-			trouble = fmt.Sprintf("\n%s: %s", podTitle(p), why)
+		case why != "" && trouble.why == "":
+			trouble = troubledPod{podTitle(p), why}
 		case works:
 			good++
-		case why == "" && trouble == "" && !readyNodes[p.Spec.NodeName]:
-			trouble = fmt.Sprintf("\n%s: its node is not ready", podTitle(p))
+		case why == "" && trouble.why == "" && !readyNodes[p.Spec.NodeName]:
+			trouble = troubledPod{podTitle(p), "its node is not ready"}
 		}
 	}
 	steps := int(max(w.want-w.newest, 0)+w.former+max(w.want-good, 0)) + stranded
@@ -306,13 +316,13 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 	case w.want == 0 || w.everywhere && w.want <= lost:
 		return nil
 	case w.newest < w.want-lost:
-		return health.Remaining(steps, fmt.Errorf("%d of %d pods are updated%s", w.newest, w.want, trouble))
+		return health.Remaining(steps, fmt.Errorf("%d of %d pods are updated%w", w.newest, w.want, trouble))
 	case w.former > lost:
-		return health.Remaining(steps, fmt.Errorf("old pods still running: %d%s", w.former, trouble))
-	case !serves && stranded > 0 && trouble == "":
+		return health.Remaining(steps, fmt.Errorf("old pods still running: %d%w", w.former, trouble))
+	case !serves && stranded > 0 && trouble.why == "":
 		return health.Remaining(steps, fmt.Errorf("0 of %d pods ready: %w", w.want, errAwaitsEviction))
 	case good < w.want-lost || !serves:
-		return health.Remaining(steps, fmt.Errorf("%d of %d pods ready%s", good, w.want, trouble))
+		return health.Remaining(steps, fmt.Errorf("%d of %d pods ready%w", good, w.want, trouble))
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (h *Host) Put(ctx context.Context, files ...host.File) error {
 	}
 	for _, f := range files {
 		if err := checkFile(f); err != nil {
-			return fmt.Errorf("%s: cannot write %s: %w", h.name, f.Path, err)
+			return host.At(h.name, fmt.Errorf("cannot write %s: %w", f.Path, err))
 		}
 	}
 	err := h.put(ctx, files)
@@ -80,7 +80,7 @@ func (h *Host) put(ctx context.Context, files []host.File) error {
 		return err
 	}
 	if n, _ := strconv.Atoi(strings.TrimSpace(out.String())); n != len(files) {
-		return fmt.Errorf("%s: only %d of %d uploaded files arrived", h.name, n, len(files))
+		return host.At(h.name, fmt.Errorf("only %d of %d uploaded files arrived", n, len(files)))
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (h *Host) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
 		return host.Result{Stderr: stderr}, ctx.Err() // out may still be written to
 	}
 	if out.exceeded {
-		return host.Result{Stderr: stderr}, fmt.Errorf("%s: the output of %s is larger than %d MiB", h.name, c.Args[0], host.MaxOutput>>20)
+		return host.Result{Stderr: stderr}, host.At(h.name, fmt.Errorf("the output of %s is larger than %d MiB", c.Args[0], host.MaxOutput>>20))
 	}
 	return host.Result{Stdout: out.data, Stderr: stderr}, err
 }
@@ -80,11 +80,11 @@ type execution struct {
 // script is what sh has to do to execute x.
 func (h *Host) script(x execution, withPassword bool) (string, error) {
 	if len(x.args) == 0 || x.args[0] == "" || strings.HasPrefix(x.args[0], "-") {
-		return "", fmt.Errorf("%s: internal error: tried to run an empty or invalid command", h.name)
+		return "", host.At(h.name, errors.New("internal error: tried to run an empty or invalid command"))
 	}
 	for _, a := range x.args {
 		if strings.ContainsRune(a, 0) {
-			return "", fmt.Errorf("%s: cannot run %s: an argument contains a NUL byte", h.name, x.args[0])
+			return "", host.At(h.name, fmt.Errorf("cannot run %s: an argument contains a NUL byte", x.args[0]))
 		}
 	}
 	name := "clusterctl"
@@ -131,7 +131,7 @@ func (h *Host) runIn(ctx context.Context, s *session, line string, pass secret, 
 	s.Stdout, s.Stderr = w.stdout, w.stderr
 	stdin, err := s.StdinPipe()
 	if err != nil {
-		return nil, fmt.Errorf("%s: cannot run %s: %w", h.name, x.args[0], err)
+		return nil, host.At(h.name, fmt.Errorf("cannot run %s: %w", x.args[0], err))
 	}
 	over := make(chan struct{})
 	in := &input{w: stdin, wire: w, over: over, pass: pass, feed: x.feed}
