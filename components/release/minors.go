@@ -22,7 +22,7 @@ type series struct {
 // allSeries lists the newest minor version first. A row is never removed, because clusters may still run its version.
 var allSeries = []series{
 	// A cloud controller may be one minor version older than the API server.
-	{pinned: "v1.38.0", date: "2026-12-16T13:24:43Z", etcd: "v3.7.5", aws: "v1.37.1", ginkgo: "v2.33.0"},
+	{pinned: "v1.38.0", date: "2026-12-16T13:24:43Z", etcd: "v3.7.5", aws: "v1.38.0", ginkgo: "v2.33.0"},
 	{pinned: "v1.37.4", date: "2026-12-08T22:08:35Z", etcd: "v3.7.5", aws: "v1.37.1", ginkgo: "v2.32.0", endOfLife: "2027-10-28"},
 	{pinned: "v1.36.8", date: "2026-12-08T22:09:26Z", etcd: "v3.6.18", aws: "v1.36.2", ginkgo: "v2.28.1", endOfLife: "2027-06-28"},
 	{pinned: "v1.35.12", date: "2026-12-08T22:10:19Z", etcd: "v3.6.18", aws: "v1.35.3", ginkgo: "v2.27.2", endOfLife: "2027-02-28"},

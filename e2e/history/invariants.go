@@ -1,6 +1,7 @@
 package history
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"slices"
@@ -122,10 +123,13 @@ func (p *Player) checkNodes(_ string, api kubernetes.Interface) {
 
 // revoke requires that no API server accepts an earlier client certificate after a revocation has succeeded.
 func (p *Player) revoke(leak string) {
+	if p.leaked == nil {
+		p.leaked = map[string]*tls.Config{}
+	}
 	ctx := p.T.Context()
 	p.eachServer(p.spec.planes, func(name string, _ kubernetes.Interface) {
-		if p.leaked == nil { // Otherwise the command may continue an earlier revocation.
-			p.leaked, _ = credentials(ctx, p.Console(name))
+		if p.leaked[leak] == nil { // Otherwise the command may continue an earlier revocation.
+			p.leaked[leak], _ = credentials(ctx, p.Console(name))
 		}
 	})
 	command := func() { p.cli("certs revoke SPEC --yes --leaked", leak) }
@@ -134,14 +138,14 @@ func (p *Player) revoke(leak string) {
 	} else {
 		p.withBarePod(command)
 	}
-	if p.last.Code != 0 || p.leaked == nil {
+	if p.last.Code != 0 || p.leaked[leak] == nil {
 		return
 	}
-	defer func() { p.leaked = nil }()
+	defer delete(p.leaked, leak)
 	p.eachServer(p.spec.planes, func(name string, _ kubernetes.Interface) {
 		config, err := credentials(ctx, p.Console(name))
 		p.must(err)
-		config.Certificates = p.leaked.Certificates
+		config.Certificates = p.leaked[leak].Certificates
 		api, disconnect, _ := connect(ctx, p.Console(name), config)
 		defer disconnect()
 		if _, err := p.missing(api); err == nil {

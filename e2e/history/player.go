@@ -38,15 +38,15 @@ type Player struct {
 	last          Result
 	rotating      []string // the flags of the last rotation
 	paused        bool
-	finalized     bool         // a spec has asked for the irreversible upgrade, after which emulate can have no effect
-	unsettled     bool         // see keepSettled
-	rotated       bool         // a rotation or a revocation has succeeded
-	outdated      bool         // see checkOutdatedState
-	announced     string       // the loss of tokens to which the operator has agreed in an unfinished recovery
-	leaked        *tls.Config  // a credential from before a revocation
-	changes       int          // by events
-	steps         atomic.Int64 // of the current action
-	restoring     bool         // the current command may discard writes
+	finalized     bool                   // a spec has asked for the irreversible upgrade, after which emulate can have no effect
+	unsettled     bool                   // see keepSettled
+	rotated       bool                   // a rotation or a revocation has succeeded
+	outdated      bool                   // see checkOutdatedState
+	announced     string                 // the loss of tokens to which the operator has agreed in an unfinished recovery
+	leaked        map[string]*tls.Config // by what has leaked: a credential from before its revocation
+	changes       int                    // by events
+	steps         atomic.Int64           // of the current action
+	restoring     bool                   // the current command may discard writes
 	ledger
 }
 

@@ -121,6 +121,8 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 	for i, actions := range []string{
 		"found:1 upgrade:cp-1 older-state job:certificates",
 		"found:1 grow@35 upgrade",
+		"found:1 revoke:state@185 revoke:kubeconfig revoke:state",
+		"found:1 grow rotate:front-proxy@15:power-off:cp-2 lose-state",
 		"found:3 lose-disk:cp-3 lose-disk:cp-1 power-off:cp-1 shrink:cp-1 lose-state",
 		"found:compact revoke:state@511:power-off:cp-3 repair repair settle",
 		"found:compact settle older-state replace:w-1=0",

@@ -180,7 +180,7 @@ func (f Forecast) addJobs(ctx context.Context, api kubernetes.Interface, pods ma
 	harms := make([]Harm, len(jobs))
 	err := fanout.Each(ctx, parallel, jobs, func(i int, w Workload) error {
 		job, err := api.BatchV1().Jobs(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{})
-		if err != nil || retries(job, pods[w]) { // A pod can name a Job that cannot be read.
+		if harms[i] = Fails; err != nil || retries(job, pods[w]) { // A pod can name a Job that cannot be read.
 			harms[i] = Interrupted
 		}
 		return ctx.Err()
