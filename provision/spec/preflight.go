@@ -102,6 +102,7 @@ func PreflightChecks() []PreflightCheck {
 		{"kubelet-args", "the kubelet's --max-pods fits in the node's pod CIDR, and its --eviction-hard sets memory and disk thresholds"},
 		{"load-balancer", "the load balancer addresses are in a subnet of the hosts"},
 		{"offsite-backup", "the backup bucket has a recent backup"},
+		{"provider", "the spec names the cloud whose Pulumi backend has the cluster's machines"},
 		{"provider-id", "no Node has the provider ID of another autoscaled host"},
 		{"registered-apis", "aggregated APIs are available"},
 		{"reserved", "the kubelets reserve CPU and memory for the system"},

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/phases/storage/state"
+
 	"filippo.io/age"
 )
 
@@ -40,6 +42,23 @@ func TestChangeOfProviderDoesNotOrphanMachines(t *testing.T) {
 		}
 		s.exits(0, "etcd restore --yes --from "+s.backUp())
 		must(t, os.RemoveAll(s.stateFile("pulumi")))
+		s.exits(0, "up --yes")
+	})
+}
+
+func TestChangeOfProviderDoesNotOrphanTheMachinesOfABackend(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1")
+		dir := state.Open(filepath.Join(s.dir, "cluster.yaml"), "sim")
+		id, _, err := dir.Identity()
+		must(t, err)
+		id.CloudWithBackend = "gcp"
+		must(t, dir.SaveIdentity(id))
+		s.exits(0, revokeKubeconfig)
+		for _, command := range []string{"up --yes", "down --yes"} {
+			s.requireUnchanged(3, command, "spec.provider.gcp", "--skip-check provider")
+		}
+		s.exits(0, "up --yes --skip-check provider")
 		s.exits(0, "up --yes")
 	})
 }

@@ -248,6 +248,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 	}
 	id.Format, id.Adoption = p.Cluster.Format, p.Cluster.NextAdoption()
 	id.Uncleaned = p.Cluster.StillUncleaned()
+	id.CloudWithBackend = cloudWithBackend(p.Cluster.Spec, id.CloudWithBackend)
 	id.Schedulable = new(p.Cluster.Spec.PlanesSchedulable())
 	if what := p.Cluster.Revokes; what != "" {
 		id.StartRevocation(what, p.Cluster.RevokedKeys)

@@ -65,11 +65,27 @@ func ownerOf(id state.Identity, c *spec.Cluster) string {
 // or delete those machines.
 func CheckProvider(c *spec.Cluster, dir *state.Dir) error {
 	cloud, err := dir.CloudOfStack(c.Metadata.Name)
+	leave := remedy.Do("to manage the machines yourself, move %s out of the state directory", filepath.Join(dir.Path(), "pulumi"))
+	if cloud == "" && !c.Skips("provider", "") {
+		id, _, _ := dir.Identity() // The command reports a state that cannot be read.
+		cloud, leave = id.CloudWithBackend, remedy.Do("to manage the machines yourself, run").Run("clusterctl", "up", c.Path, "--skip-check", "provider")
+	}
 	if err != nil || cloud == "" || cloud == c.Spec.Provider.Name() {
 		return err
 	}
 	return remedy.With(remedy.Refuse("%s: spec.provider is %s, but the state has the cluster's machines on %s, which this command would no longer manage", c.Path, c.Spec.Provider.Name(), cloud),
-		remedy.Do("restore spec.provider.%s", cloud).Then("to manage the machines yourself, move %s out of the state directory", filepath.Join(dir.Path(), "pulumi")))
+		remedy.Join(remedy.Do("restore spec.provider.%s", cloud), leave))
+}
+
+// cloudWithBackend returns the value of state.Identity.CloudWithBackend after a run with a spec.
+func cloudWithBackend(c *spec.Cluster, recorded string) string {
+	switch cloud := c.Spec.Provider.Cloud(); {
+	case cloud != nil && cloud.Backend != "":
+		return c.Spec.Provider.Name()
+	case recorded == c.Spec.Provider.Name(), c.Skips("provider", ""):
+		return ""
+	}
+	return recorded // A restore or a revocation is not refused, and must not end the protection.
 }
 
 // CheckFormat returns an error if the state belongs to a cluster that is too new for this clusterctl to change.

@@ -38,6 +38,9 @@ type Identity struct {
 	// Schedulable is whether the control-plane nodes accept workloads. It is nil in the state of an earlier release.
 	Schedulable *bool `json:"schedulable,omitempty"`
 
+	// CloudWithBackend is the provider of the machines, such as aws, if its Pulumi state is not in the state directory.
+	CloudWithBackend string `json:"cloudWithBackend,omitempty"`
+
 	Adoption *Adoption `json:"adoption,omitempty"` // nil unless an adoption is open
 
 	AdoptionFinalized bool `json:"adoptionFinalized,omitempty"` // the cluster came from kubeadm and cannot return to it
