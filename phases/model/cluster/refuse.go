@@ -238,11 +238,13 @@ func (e *OlderError) ExitCode() int { return 5 }
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Model) regainQuorum() remedy.Steps {
-	if c.Etcd.Condition == EtcdExpired {
+	switch c.Etcd.Condition {
+	case EtcdExpired:
 		return remedy.Do("renew the members' expired certificates first").Run("clusterctl", "certs", "recover", c.Spec.Path)
-	}
-	if l := c.Etcd.Members; l.Alive() >= l.Quorum() {
+	case EtcdQuorum:
 		return remedy.Do("repair or replace the etcd members that do not respond first")
+	case EtcdUnconfirmed:
+		return remedy.Do("etcd may still have its quorum, so first make its other members reachable").Run("clusterctl", "doctor", c.Spec.Path)
 	}
 	return remedy.Do("start etcd.service on every other host where it is stopped, then retry").
 		Then("if etcd still has no quorum, remove any lost hosts from the spec and restore the newest data").Run(c.RestoreNewest()...).
