@@ -152,18 +152,23 @@ func (s *Secrets) AwaitsTrust(name Authority, l Leaf) bool {
 	return s.Signer(name).Lost() && l.cert.CheckSignatureFrom(s.issuer(name).cert) == nil
 }
 
-// RecoverLeaves replaces certificates that await trust with those that the Lost CA has signed for the same host.
+// RecoverLeaves replaces certificates that await trust with those that a Lost CA has signed for the same host.
 func (s *Secrets) RecoverLeaves(from []SalvagedLeaf) {
 	for _, l := range from {
 		own, issued := s.Leaf(l.Host, l.Name)
 		leaf, ok := l.read()
 		chain, _ := x509.ParseCertificates(slices.Concat(blocksOf(leaf.CertPEM)...)) // During a rotation, the Lost CA has cross-signed the issuer.
 		for _, ca := range Authorities() {
-			if issued && ok && s.AwaitsTrust(ca, own) && slices.ContainsFunc(chain, s.Signer(ca).signed) {
+			if issued && ok && s.AwaitsTrust(ca, own) && s.lostSigned(ca, chain) {
 				s.leaves[leafKey{l.Host, l.Name}] = leaf
 			}
 		}
 	}
+}
+
+// lostSigned reports whether a Lost generation of a CA has signed a certificate of a chain. An interrupted rotation leaves two.
+func (s *Secrets) lostSigned(name Authority, chain []*x509.Certificate) bool {
+	return slices.ContainsFunc(s.authorities[name].trusted(), func(ca CA) bool { return ca.Lost() && slices.ContainsFunc(chain, ca.signed) })
 }
 
 // HostAwaitsTrust reports whether any certificate of a host does; see AwaitsTrust.
