@@ -157,6 +157,7 @@ func (r *Run) evaluate(ctx context.Context, seen cluster.Snapshot, checks Checks
 			r.Findings = append(r.Findings, f)
 		}
 	}
+	r.refuseNewHosts()
 	r.spareMachines()
 	r.noteDeferral()
 	r.guardOlderCheckout()

@@ -54,6 +54,7 @@ type Intent struct {
 	Deferral   *cluster.Deferral         // leaves the spec's removals and upgrades pending; may be nil
 
 	keepDefaults bool // the defaults that affect workloads stay pending
+	besideSpec   bool // see withRunbookDefaults
 }
 
 // Traits change how the pipeline treats a run. The zero value suits a run that changes a healthy cluster in place.

@@ -100,6 +100,7 @@ func Reconcile(ctx context.Context, s session.Session, intent Intent) (*Result, 
 
 // Inspect surveys the cluster, plans the intent and runs the checks. It changes nothing.
 func Inspect(ctx context.Context, s session.Session, intent Intent, checks Checks) (*Run, error) {
+	intent = intent.withRunbookDefaults()
 	if err := intent.Reviewed.checkCommands(s); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (r *Run) Survey(ctx context.Context, absent map[string]cluster.HostConditio
 	seen, err := survey.Collect(ctx, e.Clients, survey.Options{
 		Absent: absent, Vitals: r.Intent.Diagnostic, Parallel: r.Parallel, Bundle: r.binaries,
 		Partial: r.Intent.WithoutBundle && !r.Intent.FullSurvey || e.Cluster.KeepsAddons,
-		Wants:   func(c *cluster.Model) ([]resource.Resource, error) { return engine.Wants(c, e.Runbook) },
+		Wants:   r.wants,
 	})
 	if err != nil {
 		return seen, err
