@@ -59,6 +59,10 @@ func main() {
 			return m, nil
 		}
 	}
+	config := map[string]*info.Schema{}
+	if s.Name == "aws" { // The released plugin takes this block as one object.
+		config["default_tags"] = &info.Schema{MaxItemsOne: new(true)}
+	}
 	ctx := context.Background()
 	p, err := run.LocalProvider(ctx, s.Binary)
 	if err != nil {
@@ -67,6 +71,6 @@ func main() {
 	defer func() { _ = p.Close() }()
 	pf.Main(ctx, s.Name, info.Provider{
 		P: proto.New(ctx, narrowed{p, s}), Name: s.Name, Version: s.Version, Resources: s.Resources, DataSources: s.Functions,
-		MetadataInfo: info.NewProviderMetadata(nil), EnableAccuratePFBridgePreview: true,
+		Config: config, MetadataInfo: info.NewProviderMetadata(nil), EnableAccuratePFBridgePreview: true,
 	}, pf.ProviderMetadata{PackageSchema: []byte("{}")})
 }
