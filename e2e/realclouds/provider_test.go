@@ -129,7 +129,7 @@ func (i infrastructure) refuses(t *testing.T, old, changed, want string) {
 	t.Helper()
 	i.edit(t, old, changed)
 	_, err := i.Preview(t.Context(), i.load(t))
-	if refused, ok := errors.AsType[*remedy.RefusedError](err); !ok || !strings.Contains(refused.Error(), want) {
+	if !errors.As(err, new(*remedy.RefusedError)) || !strings.Contains(err.Error(), want) {
 		t.Errorf("%s: got %v, want a refusal with %q", changed, err, want)
 	}
 	i.edit(t, changed, old)

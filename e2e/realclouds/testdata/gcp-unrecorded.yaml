@@ -20,6 +20,8 @@ includedPermissions:
 - iam.serviceAccounts.update
 # Only for a machine that does not answer.
 - compute.instances.getSerialPortOutput
+# Only for the preflight checks of the first-up test.
+- orgpolicy.policy.get
 # Only for autoscaled hosts.
 - compute.instances.getIamPolicy
 - compute.instances.setIamPolicy
