@@ -61,8 +61,8 @@ func (b *bench) wantOutdated(s *spec.Cluster, hosts []string) {
 		b.t.Fatalf("the plan replaces %v, want %v", got, hosts)
 	}
 	_, err := b.Ensure(b.t.Context(), s, event.Discard)
-	refused, ok := errors.AsType[*remedy.RefusedError](err)
-	if !ok || !strings.Contains(refused.Error(), "clusterctl replace "+s.Path+" HOST --force") {
+	_, ok := errors.AsType[*remedy.RefusedError](err)
+	if !ok || !strings.Contains(err.Error(), "clusterctl replace "+s.Path+" HOST --force") {
 		b.t.Fatalf("up: %v", err)
 	}
 }
