@@ -76,7 +76,7 @@ func TestPodsMoveAboutOnce(t *testing.T) {
 	guard := &disruption.Guard{API: func() *kube.Client { return &kube.Client{Interface: api} }, Spec: &spec.Cluster{}, Events: event.Discard}
 	options := drain.Options{Timeout: 5 * time.Minute, Surge: &drain.Surge{Required: 5 * time.Minute, Scheduling: 5 * time.Second}}
 	began := time.Now()
-	requireNoError(t, disruption.Canaries{Skipped: func(string) bool { return false }}.Roll(ctx, hosts, workers, limits.Admits, func(h inventory.Host) error {
+	requireNoError(t, disruption.Window{Room: limits.Room, Canaries: true}.Roll(ctx, hosts, func(h inventory.Host) error {
 		if err := guard.Begin(ctx, "", disruption.Node{Name: h.Name, Drained: true}); err != nil {
 			return err
 		}

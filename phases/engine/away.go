@@ -1,9 +1,9 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -13,26 +13,34 @@ import (
 
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
-	"clusterctl/phases/engine/disruption"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
+	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 )
 
 // workersAway tracks the workers that count against maxUnavailable.
 type workersAway struct {
+	querying fanout.Mutex
+
 	mu      sync.Mutex
 	down    []inventory.Host // failed since the survey, and not Ready at the last query
 	claimed []inventory.Host // being rebooted
 	expires time.Time        // of the last query
 }
 
-// admits reports whether a worker may start in addition to others. A worker that is down already adds nothing.
-func (w *workersAway) admits(limits plan.Limits, others []inventory.Host, next inventory.Host) bool {
-	away := slices.Concat(others, w.down)
-	slices.SortFunc(away, func(a, b inventory.Host) int { return cmp.Compare(a.Name, b.Name) })
-	away = slices.CompactFunc(away, func(a, b inventory.Host) bool { return a.Name == b.Name })
-	return slices.ContainsFunc(away, named(next)) || limits.Admits(away, next)
+// room returns a test of whether a worker may start in addition to others. A worker that is down already adds nothing.
+// The caller holds w.mu.
+func (w *workersAway) room(limits plan.Limits, others []inventory.Host) func(inventory.Host) bool {
+	away := map[string]inventory.Host{}
+	for _, h := range slices.Concat(others, w.down) {
+		away[h.Name] = h
+	}
+	fits := limits.Room(slices.Collect(maps.Values(away)))
+	return func(next inventory.Host) bool {
+		_, counted := away[next.Name]
+		return counted || fits(next)
+	}
 }
 
 // queryLifetime, for each worker, is how long one list of the nodes serves all reboots. The cost of a rollout then grows
@@ -42,6 +50,8 @@ const queryLifetime = 10 * time.Millisecond
 // refresh finds the workers that have failed since the survey, unless a recent query has. A worker that was down before
 // does not count, because it says nothing about the rollout and may never return.
 func (w *workersAway) refresh(ctx context.Context, e *Env) error {
+	w.querying.Lock()
+	defer w.querying.Unlock()
 	w.mu.Lock()
 	began, expires := time.Now(), w.expires
 	w.mu.Unlock()
@@ -70,7 +80,7 @@ func (w *workersAway) refresh(ctx context.Context, e *Env) error {
 func (w *workersAway) claim(limits plan.Limits, next inventory.Host) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.admits(limits, w.claimed, next) {
+	if !w.room(limits, w.claimed)(next) {
 		return fmt.Errorf("spec.upgradePolicy.maxUnavailable is %d, and these workers are not Ready: %s", limits.Shared, strings.Join(inventory.Inventory{Hosts: w.down}.Names(), ", "))
 	}
 	w.claimed = append(w.claimed, next)
@@ -86,12 +96,15 @@ func (w *workersAway) release(h inventory.Host, mayBeDown bool) {
 	w.claimed, w.down = slices.DeleteFunc(w.claimed, named(h)), slices.DeleteFunc(slices.Clone(w.down), named(h))
 }
 
-// window returns the admission rule of the sliding window.
-func (w *workersAway) window(limits plan.Limits) disruption.Admits {
-	return func(inProgress []inventory.Host, next inventory.Host) bool {
+// window returns the room of the sliding window. parallel caps the hosts in progress, unless it is 0.
+func (w *workersAway) window(limits plan.Limits, parallel int) func([]inventory.Host) func(inventory.Host) bool {
+	return func(inProgress []inventory.Host) func(inventory.Host) bool {
+		if parallel > 0 && len(inProgress) >= parallel {
+			return func(inventory.Host) bool { return false }
+		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return inProgress[0].Role == inventory.Worker && w.admits(limits, inProgress, next)
+		return w.room(limits, inProgress)
 	}
 }
 

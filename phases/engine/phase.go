@@ -59,7 +59,7 @@ type Wave struct {
 	Rollback []resource.Resource
 }
 
-// hasCanaries reports whether the first host of each pool goes alone.
+// hasCanaries reports whether the first worker of each pool goes before the rest of its pool.
 func (w Wave) hasCanaries() bool { return w.DisruptsNodes || w.Guarded || w.Reboots }
 
 // Planned is a phase with its steps.
@@ -178,6 +178,7 @@ func order(c *cluster.Model, w Wave, steps []plan.Step, limits plan.Limits) plan
 	return plan.Order{
 		Limits:   limits,
 		Last:     last,
+		Zones:    c.ZoneRanks(),
 		Canaries: w.hasCanaries(),
 		Together: etcd && c.Etcd.Condition == cluster.EtcdExpired || c.Restore != nil, // nobody serves during a restore
 		Apart:    func(name string) bool { return c.Running[name]["etcd"] != "" },

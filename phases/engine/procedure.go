@@ -96,6 +96,9 @@ func (r Rollout) Disrupt(ctx context.Context, d Disruption) error {
 		}
 	}
 	switch guard := p.guard(); {
+	case errors.Is(err, disruption.ErrPostponed):
+		d.tracker.postpone(name)
+		return err
 	case err != nil:
 		guard.Abort(name)
 		return err
@@ -136,9 +139,7 @@ func (p *procedure) admit(ctx context.Context) error {
 	if err := cmp.Or(p.spare(ctx), p.inTime()); err != nil {
 		return err
 	}
-	member, _ := p.Cluster.Etcd.Members.Find(p.Host.Name, "")
-	node := disruption.Node{Name: p.Host.Name, Drained: p.Drain != nil, Reboots: p.Reboot != nil, Removed: p.Leaves, Urgent: p.Leaves && member.Voter && !member.Alive}
-	if err := p.guard().Begin(ctx, p.Phase, node); err != nil {
+	if err := p.guard().Begin(ctx, p.Phase, p.guardedNode(p.Disruption)); err != nil {
 		return err
 	}
 	p.disrupting.Store(p.Host.Name, true)

@@ -21,6 +21,16 @@ func (r Rollout) track(hosts int) *tracker {
 	return &tracker{Rollout: r, progress: event.Progress{Total: hosts, Current: map[string]string{}}, ends: []time.Time{time.Now()}}
 }
 
+// postpone takes a host back to the queue. The next report shows that.
+func (t *tracker) postpone(host string) {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.progress.Current, host)
+}
+
 // reach reports the stage of a host. An empty stage means that the host is done.
 func (t *tracker) reach(host, stage string) {
 	if t == nil {

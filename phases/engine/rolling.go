@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -27,8 +29,13 @@ func Limits(c *cluster.Model) (plan.Limits, error) {
 	return plan.NewLimits(c.Awake(c.Inventory.Workers()), c.Spec.MaxUnavailable(), c.Spec.PoolLimits())
 }
 
-// Roll applies disruptions in a sliding window, and starts none after a failure. If they can break a node, the first host
-// of each pool goes alone.
+// Width returns the most workers that a rollout disrupts at the same time.
+func Width(c *cluster.Model, limits plan.Limits) int {
+	return min(limits.Total(), cmp.Or(c.Spec.ParallelFlag, limits.Total()))
+}
+
+// Roll applies disruptions in a sliding window, and starts none after a failure. If they can break a node, the first worker
+// goes alone, and the first worker of each other pool goes before the rest of its pool.
 func (r Rollout) Roll(ctx context.Context, all []Disruption) error {
 	return r.rollWith(ctx, all, r.track(len(all)))
 }
@@ -39,30 +46,46 @@ func (r Rollout) rollWith(ctx context.Context, all []Disruption, progress *track
 	if err != nil {
 		return err
 	}
-	var hosts []inventory.Host
-	roll, byName, away := disruption.Roll, map[string]Disruption{}, &workersAway{}
+	byName, away := map[string]Disruption{}, &workersAway{}
+	window := disruption.Window{Room: away.window(limits, r.Cluster.Spec.ParallelFlag), Skipped: r.Skipped, Guard: r.Guard, Nodes: r.guardedNodes(all)}
 	for _, d := range all {
-		hosts, byName[d.Host.Name] = append(hosts, d.Host), d
-		if d.AffectsPods || plan.ChangesSettings(d.Steps) {
-			roll = disruption.Canaries{Skipped: r.Skipped}.Roll
-		}
+		byName[d.Host.Name] = d
+		window.Canaries = window.Canaries || d.needsCanary()
 	}
-	if slices.ContainsFunc(all, func(d Disruption) bool { return d.AffectsPods }) {
-		if hosts, err = r.Guard.Order(ctx, r.Phase, hosts); err != nil {
-			return err
-		}
-		deleted := slices.DeleteFunc(slices.Clone(hosts), func(h inventory.Host) bool { return !r.Cluster.Unregistered(h.Name) })
-		hosts = append(deleted, slices.DeleteFunc(hosts, func(h inventory.Host) bool { return r.Cluster.Unregistered(h.Name) })...) // The drains may need them.
+	hosts, err := r.queue(ctx, all, window.Nodes, Width(r.Cluster, limits))
+	if err != nil {
+		return err
 	}
-	return roll(ctx, hosts, r.Parallel, away.window(limits), func(h inventory.Host) (err error) {
-		defer func() { away.release(h, err != nil || r.Skipped(h.Name)) }()
+	severalWorkers := len(r.Cluster.Inventory.Workers()) > 1
+	return window.Roll(ctx, hosts, func(h inventory.Host) error {
 		d := byName[h.Name]
 		d.tracker = progress
-		if d.Reboot != nil && h.Role == inventory.Worker && len(r.Cluster.Inventory.Workers()) > 1 {
+		if d.Reboot != nil && h.Role == inventory.Worker && severalWorkers {
 			d.Before = append(d.Before, r.workerSlot(h, limits, away))
 		}
-		return r.Disrupt(ctx, d)
+		err := r.Disrupt(ctx, d)
+		away.release(h, err != nil && !errors.Is(err, disruption.ErrPostponed) || r.Skipped(h.Name))
+		return err
 	})
+}
+
+// needsCanary reports whether a disruption can break a node.
+func (d Disruption) needsCanary() bool { return d.AffectsPods || plan.ChangesSettings(d.Steps) }
+
+// guardedNodes returns what the disruptions ask of the Guard, by host.
+func (e *Env) guardedNodes(all []Disruption) map[string]disruption.Node {
+	out := map[string]disruption.Node{}
+	for _, d := range all {
+		if d.AffectsPods {
+			out[d.Host.Name] = e.guardedNode(d)
+		}
+	}
+	return out
+}
+
+func (e *Env) guardedNode(d Disruption) disruption.Node {
+	member, _ := e.Cluster.Etcd.Members.Find(d.Host.Name, "")
+	return disruption.Node{Name: d.Host.Name, Drained: d.Drain != nil, Reboots: d.Reboot != nil, Removed: d.Leaves, Urgent: d.Leaves && member.Voter && !member.Alive}
 }
 
 // disruptions turns planned batches into one disruption for each host.
@@ -142,7 +165,7 @@ func (e *Env) scopeOf(w Wave, d Disruption) Scope {
 // ReplacePods has controllers recreate the given pods, which are listed by node. Each node is cordoned while its pods are
 // evicted, because a cordon is what makes a database operator move its primary.
 func (e *Env) ReplacePods(ctx context.Context, phase string, pods map[string][]types.UID, to event.Sink) error {
-	r := Rollout{Env: e, Phase: phase, Parallel: 1, Events: to}
+	r := Rollout{Env: e, Phase: phase, Events: to}
 	var all []Disruption
 	for _, node := range slices.Sorted(maps.Keys(pods)) {
 		rest := pods[node]
@@ -161,7 +184,9 @@ func (e *Env) ReplacePods(ctx context.Context, phase string, pods map[string][]t
 func (e *Env) eviction(phase, node string, only func(*corev1.Pod) bool) Disruption {
 	options := e.Evacuation(phase)
 	options.Only = only
-	return Disruption{Host: inventory.Host{Name: node}, AffectsPods: true, Drain: &options, Uncordon: true}
+	h, _ := e.Cluster.Inventory.Get(node)
+	h.Name = node // A node outside the spec has no role, so it goes alone.
+	return Disruption{Host: h, AffectsPods: true, Drain: &options, Uncordon: true}
 }
 
 // servesTimeout limits the wait for a component that accepts connections but does not respond.

@@ -29,6 +29,8 @@ type Cluster struct {
 	Hash string `json:"-"`
 	// SkipFlags has the values of --skip-check; see Skips.
 	SkipFlags []string `json:"-"`
+	// ParallelFlag is an explicit --parallel, which caps the hosts that a rollout disrupts at the same time. Otherwise it is 0.
+	ParallelFlag int `json:"-"`
 	// HubbleRenewalPending is set for a run that must not yet give the Cilium preset that default.
 	HubbleRenewalPending bool `json:"-"`
 	// PresentSchedulable is the value of a running cluster; see PlanesSchedulable.

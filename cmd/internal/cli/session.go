@@ -44,6 +44,7 @@ type clusterOptions struct {
 	bundleDir  string
 	publisher  release.Publisher
 	parallel   int // hosts
+	rolloutCap int // see spec.Cluster.ParallelFlag
 	clusters   int
 	format     view.Format
 	yes        bool // nothing is asked
@@ -75,7 +76,8 @@ func (o *clusterOptions) addBundleDirFlag(cmd *cobra.Command) {
 
 func (o *clusterOptions) addFlags(cmd *cobra.Command, formats ...view.Format) {
 	o.addBundleDirFlag(cmd)
-	cmd.Flags().IntVar(&o.parallel, "parallel", 16, "`number` of hosts to process in parallel")
+	o.parallel = defaultParallel
+	cmd.Flags().Var(parallelFlag{&o.parallel, &o.rolloutCap}, "parallel", "`number` of hosts to process in parallel; if set, also caps a rollout")
 	addOutputFlag(cmd, &o.format, formats...)
 }
 
@@ -131,7 +133,7 @@ func (o *clusterOptions) on(path string, do func(*session) error) error {
 // session begins the work on a cluster of a spec that was read.
 func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	o.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
-	c.Hash, c.SkipFlags = redact.SpecHash(c), o.skipChecks
+	c.Hash, c.SkipFlags, c.ParallelFlag = redact.SpecHash(c), o.skipChecks, o.rolloutCap
 	if err := c.ValidateSkipFlags(); err != nil {
 		return nil, err
 	}

@@ -266,8 +266,9 @@ func shownUpgrade(v *run.Run) view.Upgrade {
 }
 
 // parallelism describes the sliding window of a stage.
-func parallelism(batches [][]string) string {
+func parallelism(s *spec.Cluster, batches [][]string) string {
 	most := len(slices.MaxFunc(batches, func(a, b []string) int { return len(a) - len(b) }))
+	most = min(most, cmp.Or(s.ParallelFlag, most))
 	if most == 1 {
 		return "one at a time"
 	}
@@ -289,7 +290,7 @@ func disruption(c *cluster.Model, stages []engine.Stage) []string {
 		case s.Phase == "apiserver":
 			out = append(out, "API servers restart one at a time; clients must reconnect watches and other long-running requests")
 		case s.Drains:
-			out = append(out, fmt.Sprintf("%s will be drained, %s; evictions respect PodDisruptionBudgets", strings.Join(hosts, ", "), parallelism(s.Batches)))
+			out = append(out, fmt.Sprintf("%s will be drained, %s; evictions respect PodDisruptionBudgets", strings.Join(hosts, ", "), parallelism(c.Spec, s.Batches)))
 		case slices.Contains(s.Units, "kubelet"):
 			out = append(out, fmt.Sprintf("pods on %s keep running", strings.Join(hosts, ", ")))
 		}

@@ -64,7 +64,7 @@ func TestRotationPlanNamesWorkloadsThatDoNotRoll(t *testing.T) {
 		web.Spec.Paused = true
 		_, err = api.AppsV1().Deployments("default").Update(t.Context(), web, metav1.UpdateOptions{})
 		must(t, err)
-		const named = "do not roll by themselves, so the restart evicts their pods one node at a time: deployment default/web"
+		const named = "do not roll by themselves, so the restart evicts their pods node by node: deployment default/web"
 		s.exits(3, "certs revoke --leaked kubeconfig", "the restart evicts their pods one at a time: deployment default/web") // Nobody confirms the plan.
 		s.exits(0, "certs rotate --ca cluster --yes")
 		s.exits(3, "certs rotate --ca cluster --restart-pods", named)

@@ -57,7 +57,7 @@ func drainGroups(in Input, drained map[string]bool) (groups [][]string) {
 	limits, _ := engine.Limits(in.Cluster) // The spec is valid, and zero limits drain one node at a time.
 	leaving := maps.Clone(drained)
 	var group []inventory.Host
-	for _, h := range in.Cluster.Inventory.Hosts {
+	for _, h := range in.Cluster.ByZone() {
 		if delete(leaving, h.Name); !drained[h.Name] {
 			continue
 		}

@@ -3,141 +3,158 @@ package disruption
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"maps"
-	"slices"
+	"reflect"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/provision/event"
 )
 
-// admit makes a node active and returns its new record. If the node has to wait for an active one, it returns a
-// channel that says when to try again.
-func (g *Guard) admit(ctx context.Context, phase string, n Node) (claimed *record, blocked <-chan struct{}, err error) {
-	g.admission.Lock()
-	defer g.admission.Unlock()
-	ctx, cancel := g.untilFailure(ctx)
+// ErrPostponed says that a node must wait for another one that has replicas of the same workload.
+var ErrPostponed = errors.New("the node must wait")
+
+// admit makes a node active and returns its new record. Several nodes are admitted at the same time.
+func (g *Guard) admit(ctx context.Context, phase string, n Node) (claimed *record, err error) {
+	ctx, release := g.untilFailure(ctx, n.Name)
 	defer func() {
 		if err != nil {
 			err = cmp.Or(context.Cause(ctx), err)
 		}
-		cancel(nil)
+		release()
 	}()
 	node, err := g.node(ctx, phase, n.Name)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	serves := serving(node)
-	if serves {
-		if err := g.hold(ctx, phase, n); err != nil {
-			return nil, nil, err
+	g.resuming.Lock()
+	unlock := sync.OnceFunc(g.resuming.Unlock)
+	defer unlock()
+	if serving(node) {
+		if err := g.resumeOthers(ctx, phase, n); err != nil {
+			return nil, err
 		}
 	}
-	changed := g.changes() // An active node that ends during the query makes its result stale.
+	if g.record(n.Name) == nil { // Otherwise, another admission could settle the record that this one replaces.
+		unlock()
+	}
+	since := g.mark()
+	if serving(node) {
+		if err := health.Wait(ctx, g.checks(n.Name), phase, g.Events); err != nil {
+			return nil, err
+		}
+	}
 	pods, workloads, err := g.read(ctx, phase, n.Name)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if ctx.Err() != nil { // Another node has failed, so no active node may end any more.
-		return nil, nil, ctx.Err()
+	claimed, err = g.claim(n, serving(node), since, pods, workloads)
+	if errors.Is(err, ErrPostponed) {
+		g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: phase, Host: n.Name, Text: "other replicas available", Err: err})
 	}
-	if conflict := g.conflict(n.Name, workloads); conflict != nil && serves {
-		g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: phase, Host: n.Name, Text: "other replicas available", Err: conflict})
-		return nil, changed, nil
+	return claimed, err
+}
+
+// claim makes a node active unless its workloads forbid that. The nodes that have ended since the mark still count, because
+// the checks and the workloads may have been read before these were disrupted.
+func (g *Guard) claim(n Node, serves bool, since int, pods []corev1.Pod, workloads []replicas) (*record, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.failed && g.active[n.Name] == nil {
+		return nil, errStopped
 	}
-	claimed = g.baseline(n, pods, workloads)
-	return claimed, nil, g.activate(n.Name, claimed)
+	busy := g.busy(since, n.Name)
+	if conflict := g.conflict(n, workloads, busy); conflict != nil && serves {
+		return nil, fmt.Errorf("%w: %w", ErrPostponed, conflict)
+	}
+	r := baseline(n, pods, workloads, g.records[n.Name], busy)
+	g.records[n.Name], g.active[n.Name] = r, r
+	return r, nil
 }
 
 // start prepares a node that was just admitted. The node receives pods until it is cordoned, so its workloads are read
-// again after that. If they now conflict with another node, start returns the node to service and reports false.
-func (g *Guard) start(ctx context.Context, phase string, n Node, claimed *record) (started bool, err error) {
+// again after that. If they now conflict with another node, start returns the node to service and postpones it.
+func (g *Guard) start(ctx context.Context, phase string, n Node, claimed *record) error {
 	if !n.Drained {
 		g.store(ctx, phase, n.Name, claimed)
-		return true, nil
+		return nil
 	}
 	if err := g.hook(ctx, phase, n.Name, "beforeDrain", g.Spec.Spec.UpgradePolicy.Hooks.BeforeDrain); err != nil {
-		return false, err
+		return err
 	}
 	g.store(ctx, phase, n.Name, claimed)
 	node, err := g.node(ctx, phase, n.Name)
 	if err != nil || !serving(node) {
-		return err == nil, err
+		return err
 	}
 	if err := kube.Cordon(ctx, g.API(), n.Name); err != nil {
-		return false, err
+		return err
 	}
+	since := g.mark()
 	pods, workloads, err := g.read(ctx, phase, n.Name)
 	if err != nil {
-		return false, err
+		return err
 	}
-	if conflict := g.conflict(n.Name, workloads); conflict != nil {
-		g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: phase, Host: n.Name, Text: "postponing the drain: " + conflict.Error()})
-		if err := kube.Uncordon(ctx, g.API(), n.Name); err != nil {
-			return false, err
+	current, err := g.claim(n, true, since, pods, workloads)
+	if err != nil {
+		g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: phase, Host: n.Name, Text: "postponing the drain, because " + err.Error()})
+		if failed := kube.Uncordon(ctx, g.API(), n.Name); failed != nil {
+			return failed
 		}
-		return false, g.End(ctx, phase, n.Name, false)
+		return cmp.Or(g.End(ctx, phase, n.Name, false), err)
 	}
-	if current := g.baseline(n, pods, workloads); !slices.Equal(current.Workloads, claimed.Workloads) || !slices.Equal(current.Containers, claimed.Containers) {
+	if !reflect.DeepEqual(current, claimed) {
 		g.store(ctx, phase, n.Name, current)
 	}
-	return true, nil
+	return nil
 }
 
 // serving reports whether a node runs workloads. Nothing may block the repair of a node that is down.
 func serving(n *corev1.Node) bool { return n != nil && kube.NodeReady(n) == nil }
 
-// read returns the pods on a node, and the replicas of their workloads.
+// read returns the pods on a node, and the replicas and budgets of their workloads.
 func (g *Guard) read(ctx context.Context, phase, name string) (pods []corev1.Pod, workloads []replicas, err error) {
 	err = g.retry(ctx, phase, name, func(ctx context.Context) (err error) {
-		pods, workloads, err = readNode(ctx, g.API(), name)
-		return err
+		if pods, workloads, err = readNode(ctx, g.API(), name); err != nil {
+			return err
+		}
+		return readBudgets(ctx, g.API(), workloads)
 	})
+	if err == nil {
+		g.observe(workloads)
+	}
 	return pods, workloads, err
 }
 
-// conflict returns why a node must wait for an active one, or nil. A stateless workload keeps one ready replica. Any
-// other workload loses the replicas of only one node at a time.
-func (g *Guard) conflict(node string, workloads []replicas) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, w := range workloads {
-		spare := w.ready(func(p *corev1.Pod) bool { return p.Spec.NodeName != node && !g.active[p.Spec.NodeName] })
-		if w.is("DaemonSet") || w.stateless() && spare > 0 {
-			continue
-		}
-		for _, other := range slices.Sorted(maps.Keys(g.active)) {
-			counted := g.records[other] != nil && g.records[other].expects(w.Workload) > 0
-			arrived := w.ready(anyPod) > 0 && slices.ContainsFunc(w.pods, func(p corev1.Pod) bool { return p.Spec.NodeName == other })
-			if other != node && (counted || arrived) {
-				return fmt.Errorf("%s also has replicas on %s, which is being updated", w.Workload, other)
-			}
-		}
-	}
-	return nil
-}
-
 // baseline returns the record of a node that is about to be disrupted. A workload that another disruption has reduced
-// must return to its count from before that one.
-func (g *Guard) baseline(n Node, pods []corev1.Pod, workloads []replicas) *record {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	out := &record{Drained: n.Drained, Removed: n.Removed}
+// must return to its count from before that one. earlier is the node's previous record, and may be nil.
+func baseline(n Node, pods []corev1.Pod, workloads []replicas, earlier *record, busy map[string]*record) *record {
+	out := &record{Drained: n.Drained, Removed: n.Removed, Replicas: map[string][]string{}, onlyRestarts: n.onlyRestarts(), budgeted: map[Workload]bool{}}
 	for _, w := range workloads {
-		ready := w.ready(anyPod)
-		for name, other := range g.records {
-			if name == n.Name || g.active[name] && !w.is("DaemonSet") {
+		ready := max(w.ready(anyPod), earlier.expects(w.Workload))
+		for _, other := range busy {
+			if !w.is("DaemonSet") {
 				ready = max(ready, other.expects(w.Workload))
 			}
 		}
 		if ready > 0 && (!n.Removed || !w.is("DaemonSet")) {
 			out.Workloads = append(out.Workloads, expectation{w.Workload, ready, w.ignoreScale})
 		}
+		if w.budget != nil {
+			out.budgeted[w.Workload] = true
+		}
+		for i := range w.pods {
+			if p := &w.pods[i]; w.stateful() && p.Spec.NodeName == n.Name && kube.PodReady(p) {
+				out.Replicas[w.String()] = append(out.Replicas[w.String()], p.Name)
+			}
+		}
 	}
-	if earlier := g.records[n.Name]; earlier != nil {
+	if earlier != nil {
 		out.Drained = out.Drained || earlier.midway() // The hook after the uncordon is still due.
 		for _, e := range earlier.Workloads {
 			if out.expects(e.Workload) == 0 && (!n.Removed || !e.is("DaemonSet")) {

@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/report/redact"
 	"clusterctl/provision/event"
+	"clusterctl/provision/fanout"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -92,7 +93,7 @@ func (g *Guard) checks(node string) []health.Condition {
 		out = append(out, health.Condition{Name: "check " + c.Name, Host: node, Timeout: c.Limit(), Every: 2 * time.Second,
 			Check: func(ctx context.Context) error {
 				if c.Objects != nil {
-					return Evaluate(ctx, g.API(), c)
+					return g.evaluate(ctx, c)
 				}
 				err := g.run(ctx, node, c.Command)
 				if err != nil && ctx.Err() != nil {
@@ -107,6 +108,12 @@ func (g *Guard) checks(node string) []health.Condition {
 		})
 	}
 	return out
+}
+
+// evaluate is Evaluate for all nodes that wait at the same time. A command cannot be shared, because it gets the node's name.
+func (g *Guard) evaluate(ctx context.Context, c spec.RolloutCheck) error {
+	shared, _ := g.evaluations.LoadOrStore(c.Name, new(fanout.Shared))
+	return shared.(*fanout.Shared).Do(func() error { return Evaluate(ctx, g.API(), c) })
 }
 
 // hook runs a hook of the spec once. The hook may be nil.

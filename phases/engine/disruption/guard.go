@@ -37,6 +37,9 @@ type Node struct {
 	Urgent  bool // its etcd member is down, so it does not wait for the workloads of other nodes
 }
 
+// onlyRestarts reports whether the node's pods keep running.
+func (n Node) onlyRestarts() bool { return !n.Drained && !n.Reboots && !n.Removed }
+
 // Guard admits the disruptions of one run. It is safe for concurrent use. A nil Guard admits everything.
 type Guard struct {
 	API     func() *kube.Client // the run's current client
@@ -50,18 +53,22 @@ type Guard struct {
 	// Opening has nodes as a later step of the run leaves them. No wait counts on a pod that needs such a step.
 	Opening []*corev1.Node
 
-	admission fanout.Mutex // held while one node is checked and admitted
-	writes    fanout.Mutex // held while the ConfigMap is created or changed
+	resuming    fanout.Mutex  // held while the disruptions of earlier runs are settled
+	writes      fanout.Shared // of the ConfigMap
+	evaluations sync.Map      // a *fanout.Shared for each check of objects, by name
 
-	mu      sync.Mutex
-	records map[string]*record      // nil until loaded; a stored record is never modified
-	active  map[string]bool         // the nodes between Begin and End or Release
-	stopped context.CancelCauseFunc // ends the current admission
-	failed  bool                    // a disruption has failed, so no further node is admitted
-	changed chan struct{}           // closed when an active node ends
+	mu         sync.Mutex
+	records    map[string]*record                 // nil until loaded; a stored record is never modified
+	unsaved    map[string]bool                    // the records that the ConfigMap lacks
+	active     map[string]*record                 // the nodes between Begin and End or Release
+	ended      []endedNode                        // in the order of their ends
+	admissions map[string]context.CancelCauseFunc // in progress, by node
+	failed     bool                               // a disruption has failed, so no further node is admitted
+	passed     map[string]bool                    // the nodes that the current rollout has updated
+	outlook    Outlook
 }
 
-// Order returns the hosts of a rollout, with those first that an earlier run left drained. These count as active at
+// Order begins a rollout. It returns the hosts, with those first that an earlier run left drained. These count as active at
 // once, so that no other host waits for their workloads before they can be uncordoned.
 func (g *Guard) Order(ctx context.Context, phase string, hosts []inventory.Host) ([]inventory.Host, error) {
 	if g == nil {
@@ -70,6 +77,9 @@ func (g *Guard) Order(ctx context.Context, phase string, hosts []inventory.Host)
 	if err := g.load(ctx, phase); err != nil {
 		return nil, err
 	}
+	g.mu.Lock()
+	g.passed = nil
+	g.mu.Unlock()
 	var first, rest []inventory.Host
 	for _, h := range hosts {
 		r, err := g.stillDrained(ctx, phase, h.Name)
@@ -101,15 +111,15 @@ func (g *Guard) stillDrained(ctx context.Context, phase, name string) (*record, 
 	return r, nil
 }
 
-// Begin returns when a node may be disrupted. It waits for earlier disruptions to end, for the checks of the spec, and
-// for nodes that share a workload with this one. Before a drain, it then runs the hook and cordons the node. After a
-// successful Begin, the caller must call End, Abort, Release or Forget.
+// Begin returns when a node may be disrupted. It waits for the disruptions of earlier runs to end, and for the checks of the
+// spec. If the node's workloads cannot spare it beside the active nodes, the error is ErrPostponed. Before a drain, Begin runs
+// the hook and cordons the node. After a successful Begin, the caller must call End, Abort, Release or Forget.
 func (g *Guard) Begin(ctx context.Context, phase string, n Node) (err error) {
 	if g == nil {
 		return nil
 	}
 	defer func() {
-		if err != nil {
+		if err != nil && !errors.Is(err, ErrPostponed) {
 			g.Abort(n.Name)
 		}
 	}()
@@ -123,23 +133,11 @@ func (g *Guard) Begin(ctx context.Context, phase string, n Node) (err error) {
 	if earlier != nil && earlier.Removed == n.Removed {
 		return g.activate(n.Name, earlier)
 	}
-	for {
-		claimed, blocked, err := g.admit(ctx, phase, n)
-		if err != nil {
-			return err
-		}
-		if blocked == nil {
-			if started, err := g.start(ctx, phase, n, claimed); started || err != nil {
-				return err
-			}
-			continue
-		}
-		select {
-		case <-blocked:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+	claimed, err := g.admit(ctx, phase, n)
+	if err != nil {
+		return err
 	}
+	return g.start(ctx, phase, n, claimed)
 }
 
 // Resume is called instead of Begin for a node that an earlier run has already disrupted.
@@ -186,8 +184,9 @@ func (g *Guard) Abort(name string) {
 		return
 	}
 	g.mu.Lock()
-	if g.failed = true; g.stopped != nil {
-		g.stopped(errStopped)
+	g.failed = true
+	for _, cancel := range g.admissions {
+		cancel(errStopped)
 	}
 	g.mu.Unlock()
 	g.Release(name)
@@ -200,16 +199,15 @@ func (g *Guard) Release(name string) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	delete(g.active, name)
-	if g.changed != nil {
-		close(g.changed)
-		g.changed = nil
+	if r := g.active[name]; r != nil {
+		g.ended = append(g.ended, endedNode{name, r})
+		delete(g.active, name)
 	}
 }
 
 // Forget drops the disruption of a node that the run has lost, so that it blocks no other node.
 func (g *Guard) Forget(ctx context.Context, phase, name string) {
-	if g != nil {
+	if g != nil && g.load(ctx, phase) == nil {
 		g.store(ctx, phase, name, nil)
 		g.Release(name)
 	}
@@ -220,10 +218,14 @@ func (g *Guard) Hold(ctx context.Context, phase string) error {
 	if err := g.load(ctx, phase); err != nil {
 		return err
 	}
-	return g.hold(ctx, phase, Node{})
+	if err := g.resumeOthers(ctx, phase, Node{}); err != nil {
+		return err
+	}
+	return health.Wait(ctx, g.checks(""), phase, g.Events)
 }
 
-func (g *Guard) hold(ctx context.Context, phase string, next Node) error {
+// resumeOthers settles the unfinished disruptions of the nodes that are not active.
+func (g *Guard) resumeOthers(ctx context.Context, phase string, next Node) error {
 	for name, r := range g.inactive() {
 		if name == next.Name || next.Urgent {
 			continue
@@ -232,7 +234,7 @@ func (g *Guard) hold(ctx context.Context, phase string, next Node) error {
 			return err
 		}
 	}
-	return health.Wait(ctx, g.checks(next.Name), phase, g.Events)
+	return nil
 }
 
 // node returns a Node, or nil if it does not exist.

@@ -110,8 +110,16 @@ func (c *tenants) guard(skip ...string) *Guard {
 		}}
 }
 
+// drain repeats a postponed admission after another node has ended, as the window does.
 func (c *tenants) drain(g *Guard, node string) error {
-	if err := g.Begin(c.Context(), "nodes", Node{Name: node, Drained: true}); err != nil {
+	err := g.Begin(c.Context(), "nodes", Node{Name: node, Drained: true})
+	if errors.Is(err, ErrPostponed) {
+		for ended := g.mark(); g.mark() == ended; {
+			<-time.After(time.Second)
+		}
+		return c.drain(g, node)
+	}
+	if err != nil {
 		return err
 	}
 	return kube.Cordon(c.Context(), c.api, node)

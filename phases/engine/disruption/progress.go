@@ -23,12 +23,18 @@ type record struct {
 	Workloads []expectation `json:"workloads,omitempty"`
 	// Containers are the IDs of the containers that a reboot stops.
 	Containers []string `json:"containers,omitempty"`
+	// Replicas has the names of the node's ready pods, for each stateful workload.
+	Replicas map[string][]string `json:"replicas,omitempty"`
 
 	Drained    bool `json:"drained,omitempty"`
 	Removed    bool `json:"removed,omitempty"`    // the machine is removed or recreated
 	Recovering bool `json:"recovering,omitempty"` // the node is back in service
 	// Expires is set when a run ends before the workloads of a removed node have recovered.
 	Expires time.Time `json:"expires,omitzero"`
+
+	// These fields are not stored, so a node of an earlier run shares no stateful workload with a new one.
+	onlyRestarts bool
+	budgeted     map[Workload]bool // the workloads that had a budget for all of their pods
 }
 
 // expectation is the number of ready replicas that a workload had before the disruption.
@@ -42,6 +48,9 @@ type expectation struct {
 func (r *record) midway() bool { return r != nil && r.Drained && !r.Recovering }
 
 func (r *record) expects(w Workload) int {
+	if r == nil {
+		return 0
+	}
 	for _, e := range r.Workloads {
 		if e.Workload == w {
 			return e.Ready
@@ -67,17 +76,20 @@ func loadRecords(ctx context.Context, api *kube.Client) (map[string]*record, err
 	return out, nil
 }
 
-// storeRecord writes one node's record, or deletes it if r is nil.
-func storeRecord(ctx context.Context, api *kube.Client, node string, r *record) error {
-	data := map[string]*string{node: nil}
-	if r != nil {
+// storeRecords writes the records of some nodes in one request, and deletes those that are nil.
+func storeRecords(ctx context.Context, api *kube.Client, records map[string]*record) error {
+	changes, data := map[string]*string{}, map[string]string{}
+	for node, r := range records {
+		if changes[node] = nil; r == nil {
+			continue
+		}
 		text, err := json.Marshal(r)
 		if err != nil {
 			return err
 		}
-		data[node] = new(string(text))
+		changes[node], data[node] = new(string(text)), string(text)
 	}
-	patch, err := json.Marshal(map[string]map[string]*string{"data": data})
+	patch, err := json.Marshal(map[string]map[string]*string{"data": changes})
 	if err != nil {
 		return err
 	}
@@ -85,9 +97,9 @@ func storeRecord(ctx context.Context, api *kube.Client, node string, r *record) 
 	if _, err = maps.Patch(ctx, ConfigMap, types.MergePatchType, patch, metav1.PatchOptions{}); !apierrors.IsNotFound(err) {
 		return err
 	}
-	if r == nil {
+	if len(data) == 0 {
 		return nil
 	}
-	_, err = maps.Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: ConfigMap}, Data: map[string]string{node: *data[node]}}, metav1.CreateOptions{})
+	_, err = maps.Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: ConfigMap}, Data: data}, metav1.CreateOptions{})
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/phases/clients/drain"
 	"clusterctl/phases/clients/health"
@@ -175,7 +176,9 @@ func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 				return err
 			}
 			now := read[0]
-			short := &NotRecoveredError{Workload: now.Workload, Ready: now.ready(counts), Want: min(left[0].Ready, now.most-g.stranded(ctx, now.pods)-g.awaitingRun(ctx, now.pods))}
+			g.observePods(now)
+			want := min(left[0].Ready, now.most-g.stranded(ctx, now.pods)-g.awaitingRun(ctx, now.pods))
+			short := &NotRecoveredError{Workload: now.Workload, Ready: now.ready(counts), Want: want - g.awaitedByOthers(node, r, now)}
 			if short.Ready >= short.Want {
 				continue
 			}
@@ -188,6 +191,31 @@ func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 		}
 		return nil
 	}
+}
+
+// awaitedByOthers counts the replicas that are down because of other active nodes, each of which waits for its own. In a
+// sliding window, a workload may never have all of its replicas ready. A pod that has disappeared may have a successor
+// with another name, so it counts only until its node is back in service.
+func (g *Guard) awaitedByOthers(node string, own *record, now replicas) (count int) {
+	if !now.stateful() {
+		return 0
+	}
+	key, pods := now.String(), map[string]*corev1.Pod{}
+	for i := range now.pods {
+		pods[now.pods[i].Name] = &now.pods[i]
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	seen := sets.New(own.Replicas[key]...) // A pod may have moved from one active node to another.
+	for _, other := range g.busy(len(g.ended), node) {
+		for _, name := range other.Replicas[key] {
+			if p := pods[name]; !seen.Has(name) && (p == nil && other.midway() || p != nil && !kube.PodReady(p)) {
+				seen.Insert(name)
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // stranded counts the pods on lost nodes that are down. Kubernetes replaces them only after five minutes.

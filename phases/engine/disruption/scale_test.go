@@ -120,7 +120,7 @@ func TestWorkloadWaitFollowsTheScaleSubresource(t *testing.T) {
 			t.Fatal(err)
 		}
 		g := &Guard{Spec: &spec.Cluster{}, API: func() *kube.Client { return api }}
-		stored, err := json.Marshal(g.baseline(Node{Name: "w1"}, pods, workloads))
+		stored, err := json.Marshal(baseline(Node{Name: "w1"}, pods, workloads, nil, nil))
 		var r record
 		if err != nil || json.Unmarshal(stored, &r) != nil {
 			t.Fatalf("record %s, error %v", stored, err)

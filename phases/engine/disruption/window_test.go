@@ -38,7 +38,7 @@ func TestWindowKeepsTheLimitOfEachPool(t *testing.T) {
 			now[h.Pool] += n
 			most[h.Pool], most["shared"] = max(most[h.Pool], now[h.Pool]), max(most["shared"], now["ingress"]+now["web"])
 		}
-		err = Roll(t.Context(), hosts, 100, limits.Admits, func(h inventory.Host) error {
+		err = Window{Room: limits.Room}.Roll(t.Context(), hosts, func(h inventory.Host) error {
 			count(h, 1)
 			<-time.After(time.Minute)
 			count(h, -1)
@@ -55,7 +55,7 @@ func TestWindowDoesNotWaitForASlowHostAndStopsAfterAFailure(t *testing.T) {
 		var mu sync.Mutex
 		var ended []string
 		broken := errors.New("broken")
-		err := Roll(t.Context(), pool("w", 6), 100, plan.Limits{Shared: 2}.Admits, func(h inventory.Host) error {
+		err := Window{Room: plan.Limits{Shared: 2}.Room}.Roll(t.Context(), pool("w", 6), func(h inventory.Host) error {
 			<-time.After(map[bool]time.Duration{true: time.Hour, false: time.Minute}[h.Name == "w-0"])
 			mu.Lock()
 			defer mu.Unlock()
@@ -75,7 +75,7 @@ func TestWindowLetsNoWorkerOvertakeAControlPlane(t *testing.T) {
 		hosts, began := slices.Insert(pool("w", 3), 1, inventory.Host{Name: "cp", Role: inventory.ControlPlane}), time.Now()
 		var mu sync.Mutex
 		starts := map[string]time.Duration{}
-		err := Roll(t.Context(), hosts, 100, plan.Limits{Shared: 3}.Admits, func(h inventory.Host) error {
+		err := Window{Room: plan.Limits{Shared: 3}.Room}.Roll(t.Context(), hosts, func(h inventory.Host) error {
 			mu.Lock()
 			starts[h.Name] = time.Since(began)
 			mu.Unlock()
@@ -88,20 +88,49 @@ func TestWindowLetsNoWorkerOvertakeAControlPlane(t *testing.T) {
 	})
 }
 
-func TestWindowStartsTheFirstHostOfEachPoolAlone(t *testing.T) {
+func TestWindowStartsOneWorkerAloneAndThenTheFirstOfEachPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b, began := pool("a", 4), pool("b", 2), time.Now()
+		began := time.Now()
 		var mu sync.Mutex
 		starts := map[string]time.Duration{}
-		err := Canaries{Skipped: func(name string) bool { return name == "a-0" }}.Roll(t.Context(), slices.Concat(a[:1], b[:1], a[1:], b[1:]), 100, plan.Limits{Shared: 5}.Admits, func(h inventory.Host) error {
+		w := Window{Room: plan.Limits{Shared: 9}.Room, Canaries: true, Skipped: func(name string) bool { return name == "a-0" || name == "c-0" }}
+		err := w.Roll(t.Context(), slices.Concat(pool("a", 4), pool("b", 3), pool("c", 3)), func(h inventory.Host) error {
 			mu.Lock()
 			starts[h.Name] = time.Since(began)
 			mu.Unlock()
 			<-time.After(time.Minute)
 			return nil
 		})
-		if got := fmt.Sprint(starts); err != nil || got != "map[a-0:0s a-1:2m0s a-2:3m0s a-3:3m0s b-0:1m0s b-1:3m0s]" {
+		if got := fmt.Sprint(starts); err != nil || got != "map[a-0:0s a-1:1m0s a-2:2m0s a-3:2m0s b-0:2m0s b-1:3m0s b-2:3m0s c-0:2m0s c-1:3m0s c-2:4m0s]" {
 			t.Errorf("starts %s, error %v", got, err)
 		}
 	})
+}
+
+func TestWindowGivesThePlaceOfAPostponedHostToTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		var mu sync.Mutex
+		var attempts []string
+		err := Window{Room: plan.Limits{Shared: 2}.Room}.Roll(t.Context(), pool("w", 3), func(h inventory.Host) error {
+			mu.Lock()
+			attempts = append(attempts, fmt.Sprint(h.Name, "@", time.Since(began)))
+			mu.Unlock()
+			if h.Name == "w-1" && time.Since(began) < time.Minute {
+				return ErrPostponed
+			}
+			<-time.After(time.Minute)
+			return nil
+		})
+		if slices.Sort(attempts); err != nil || !slices.Equal(attempts, []string{"w-0@0s", "w-1@0s", "w-1@1m0s", "w-2@0s"}) {
+			t.Errorf("attempts %v, error %v", attempts, err)
+		}
+	})
+}
+
+func TestWindowFailsIfAHostIsPostponedForNoHostOfTheRollout(t *testing.T) {
+	err := Window{Room: plan.Limits{Shared: 2}.Room}.Roll(t.Context(), pool("w", 2), func(inventory.Host) error { return ErrPostponed })
+	if !errors.Is(err, ErrPostponed) {
+		t.Errorf("error %v", err)
+	}
 }

@@ -45,6 +45,9 @@ func (w Workload) stateless() bool {
 	return w.is("Deployment") || w.is("ReplicaSet") || w.Kind == "ReplicationController"
 }
 
+// stateful reports whether the workload is a StatefulSet or a custom resource.
+func (w Workload) stateful() bool { return !w.stateless() && !w.is("DaemonSet") }
+
 // workloadOf returns a pod's workload. Static pods, bare pods and pods that run to completion have none.
 func workloadOf(p *corev1.Pod) (Workload, bool) {
 	if metav1.GetControllerOfNoCopy(p) == nil || kube.NodeOwned(p) || kube.RunsToCompletion(p) {
@@ -76,6 +79,8 @@ type replicas struct {
 	ignoreScale bool
 	selector    string // for the pods; empty if the workload has none
 	observed    int    // the status.replicas of the scale subresource
+
+	budget *budget // see readBudgets
 }
 
 func (r replicas) ready(counts func(*corev1.Pod) bool) (n int) {

@@ -132,7 +132,7 @@ func describeEvictions(restarted []kube.Workload, strategies map[kube.Workload]k
 	if len(manual) == 0 {
 		return nil
 	}
-	pace, patience := "one node at a time", "waits"
+	pace, patience := "node by node", "waits"
 	if r.Revokes {
 		pace, patience = "one at a time", "waits only briefly"
 	}

@@ -29,7 +29,7 @@ type Rotator struct {
 	Up func(ctx context.Context, change inputs.KeyChange, confirmed bool) error
 	// BeforeRestart returns when pods may be restarted.
 	BeforeRestart func(context.Context, *access.Clients, event.Sink) error
-	// ReplacePods evicts pods, which are listed by node, one node at a time.
+	// ReplacePods evicts pods, which are listed by node, in a rollout.
 	ReplacePods func(context.Context, map[string][]types.UID, event.Sink) error
 	// RenewAgentTokens restarts the CNI's agents if they may have copied a token from before a time. It prompts unless confirmed is true.
 	RenewAgentTokens func(ctx context.Context, since time.Time, confirmed bool) error

@@ -74,14 +74,14 @@ func afterFailedProbe(name string, err error, snapshot Snapshot) HostStatus {
 	return s
 }
 
-// readNodes copies the Ready condition of each Node to the status of its host.
+// readNodes copies the Ready condition and the zone of each Node to the status of its host.
 func (c *Model) readNodes(nodes []corev1.Node) {
 	for _, n := range nodes {
 		s, known := c.Hosts[n.Name]
 		if !known && !c.leaves(n.Name) {
 			continue
 		}
-		s.Registered, s.NodeSince = true, n.CreationTimestamp.Time
+		s.Registered, s.NodeSince, s.Zone = true, n.CreationTimestamp.Time, n.Labels[corev1.LabelTopologyZone]
 		for _, condition := range n.Status.Conditions {
 			if condition.Type == corev1.NodeReady {
 				s.NodeReady, s.NodeSince = condition.Status == corev1.ConditionTrue, condition.LastTransitionTime.Time

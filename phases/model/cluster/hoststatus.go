@@ -22,6 +22,7 @@ type HostStatus struct {
 	Hostname string                // as the kernel reports it
 	Pinning  string                // how the running kubelet pins pods to CPUs and memory
 
+	Zone      string    // the topology label of its Node
 	NodeSince time.Time // when NodeReady last changed
 
 	EtcdHidden     bool // the file system for etcd's data is not mounted, or another one covers the data

@@ -39,7 +39,8 @@ func (b Batch) InterruptsOn(host string) bool { return interrupts(b.Steps[host])
 type Order struct {
 	Limits   Limits
 	Last     []string          // control planes and hosts of etcd that come after the others
-	Canaries bool              // the first worker of each pool goes alone
+	Zones    map[string]int    // the position of each worker's zone
+	Canaries bool              // the first worker of each pool has a batch of its own
 	Together bool              // these are started and restarted at the same time, since none works without the others
 	Apart    func(string) bool // hosts that get programs and certificates one by one; nil: none
 	Drain    func(string) bool // nodes that are drained first; nil: none
@@ -94,6 +95,7 @@ func Batches(steps []Step, inv inventory.Inventory, order Order) []Batch {
 	for group := range slices.Chunk(planes, size) {
 		out = append(out, order.restart(group, byHost, false)...)
 	}
+	slices.SortStableFunc(workers, func(a, b string) int { return cmp.Compare(order.Zones[a], order.Zones[b]) })
 	workers = behind(workers, undrained)
 	hosts := make(map[string]inventory.Host, len(inv.Hosts))
 	for _, h := range inv.Hosts {

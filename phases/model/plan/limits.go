@@ -43,20 +43,26 @@ func NewLimits(workers []inventory.Host, shared intstr.IntOrString, own map[stri
 // Admits reports whether a host may become unavailable in addition to others. Control-plane and etcd hosts are always
 // alone.
 func (l Limits) Admits(unavailable []inventory.Host, next inventory.Host) bool {
-	pool, shared := 0, 0
+	return l.Room(unavailable)(next)
+}
+
+// Room returns Admits for many hosts beside the same unavailable ones.
+func (l Limits) Room(unavailable []inventory.Host) func(next inventory.Host) bool {
+	pools, shared, alone := map[string]int{}, 0, false
 	for _, h := range unavailable {
-		if serves(h) || serves(next) {
-			return false
-		}
-		if h.Pool == next.Pool {
-			pool++
-		}
+		pools[h.Pool]++
 		if !l.Pools[h.Pool].Own {
 			shared++
 		}
+		alone = alone || serves(h)
 	}
-	limit, known := l.Pools[next.Pool]
-	return (!known || pool < limit.Most) && (limit.Own || shared < max(l.Shared, 1))
+	return func(next inventory.Host) bool {
+		if alone || serves(next) && len(pools) > 0 {
+			return false
+		}
+		limit, known := l.Pools[next.Pool]
+		return (!known || pools[next.Pool] < limit.Most) && (limit.Own || shared < max(l.Shared, 1))
+	}
 }
 
 // Total returns the most workers that can be unavailable at the same time.

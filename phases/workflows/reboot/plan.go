@@ -115,13 +115,13 @@ func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
 // Plan decides what to do with each selected host of an observed cluster.
 func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error) {
 	c := r.Env.Cluster
-	hosts := slices.DeleteFunc(slices.Clone(c.Inventory.Hosts), func(h inventory.Host) bool { return len(r.Hosts) > 0 && !slices.Contains(r.Hosts, h.Name) })
+	hosts := slices.DeleteFunc(c.ByZone(), func(h inventory.Host) bool { return len(r.Hosts) > 0 && !slices.Contains(r.Hosts, h.Name) })
 	slices.SortStableFunc(hosts, func(a, b inventory.Host) int { return cmp.Compare(r.rank(a), r.rank(b)) })
 	limits, err := engine.Limits(c)
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limits.Total()}
+	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: engine.Width(c, limits)}
 	if len(r.progress.Hosts) > 0 && !r.discards {
 		p.Notes = append(p.Notes, remedy.Problemf("resuming the rolling reboot that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
 	}
