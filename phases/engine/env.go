@@ -43,6 +43,7 @@ type Env struct {
 	mu       sync.Mutex
 	left     map[string]error      // hosts that were lost during the run, and why
 	applied  map[resource.Key]bool // API objects that the run has changed
+	measured map[string]mean       // the durations of disruptions, by kind
 	deployed []addon.Addon         // see Addons; nil until the run deploys a Helm release
 
 	transfers *fetch.Distributor // see Distribute; may be nil

@@ -39,6 +39,7 @@ type Disruption struct {
 
 	Before      []health.Condition // must hold before the host is touched
 	AffectsPods bool               // the run's Guard must admit the node
+	Canary      bool               // it needs a canary, even if it neither affects pods nor changes settings
 	Drain       *drain.Options
 	Leaves      bool // the node is drained for good
 

@@ -9,16 +9,8 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-// queue returns the hosts of a rollout in the order in which the window tries them.
-func (r Rollout) queue(ctx context.Context, all []Disruption, guarded map[string]disruption.Node, width int) ([]inventory.Host, error) {
-	var slowest map[string]disruption.Bottleneck
-	if width > 1 && len(guarded) > width {
-		slowest = r.Guard.Foresee(ctx, guarded)
-	}
-	hosts := orderWorkers(all, r.Cluster.ZoneRanks(), slowest)
-	if len(guarded) == 0 {
-		return hosts, nil
-	}
+// unfinishedFirst moves the nodes to the front that an earlier run has left drained, and before them those without a Node.
+func (r Rollout) unfinishedFirst(ctx context.Context, hosts []inventory.Host) ([]inventory.Host, error) {
 	hosts, err := r.Guard.Order(ctx, r.Phase, hosts)
 	deleted := slices.DeleteFunc(slices.Clone(hosts), func(h inventory.Host) bool { return !r.Cluster.Unregistered(h.Name) })
 	return append(deleted, slices.DeleteFunc(hosts, func(h inventory.Host) bool { return r.Cluster.Unregistered(h.Name) })...), err // The drains may need them.
@@ -36,7 +28,7 @@ func orderWorkers(all []Disruption, zones map[string]int, slowest map[string]dis
 	queue, pools := make([]ranked, len(all)), map[string]bool{}
 	for i, d := range all {
 		queue[i] = ranked{d.Host, zones[d.Host.Name], slowest[d.Host.Name].Rounds}
-		if d.Resumed || d.Progress.Tested || d.Uncordon && d.Drain == nil && len(d.Steps) == 0 && d.Reboot == nil {
+		if d.Resumed || d.Progress.Tested || d.onlyUncordons() {
 			queue[i].zone = begun
 		}
 		if d.Host.Role == inventory.Worker && !pools[d.Host.Pool] {

@@ -52,25 +52,47 @@ func (r Rollout) rollWith(ctx context.Context, all []Disruption, progress *track
 		byName[d.Host.Name] = d
 		window.Canaries = window.Canaries || d.needsCanary()
 	}
-	hosts, err := r.queue(ctx, all, window.Nodes, Width(r.Cluster, limits))
-	if err != nil {
-		return err
+	var slowest map[string]disruption.Bottleneck
+	if Width(r.Cluster, limits) > 1 && len(window.Nodes) > 1 {
+		slowest = r.Guard.Foresee(ctx, window.Nodes)
 	}
+	hosts := orderWorkers(all, r.Cluster.ZoneRanks(), slowest)
+	if len(window.Nodes) > 0 {
+		if hosts, err = r.unfinishedFirst(ctx, hosts); err != nil {
+			return err
+		}
+	}
+	progress.expect(hosts, paceLimits{limits, r.Cluster.Spec.ParallelFlag, slowest})
 	severalWorkers := len(r.Cluster.Inventory.Workers()) > 1
-	return window.Roll(ctx, hosts, func(h inventory.Host) error {
+	err = window.Roll(ctx, hosts, func(h inventory.Host) error {
 		d := byName[h.Name]
 		d.tracker = progress
 		if d.Reboot != nil && h.Role == inventory.Worker && severalWorkers {
 			d.Before = append(d.Before, r.workerSlot(h, limits, away))
 		}
+		began := time.Now()
 		err := r.Disrupt(ctx, d)
+		if err == nil {
+			r.measure(d, time.Since(began))
+		}
 		away.release(h, err != nil && !errors.Is(err, disruption.ErrPostponed) || r.Skipped(h.Name))
 		return err
 	})
+	if r.Guard != nil && len(window.Nodes) > 0 && (err == nil || errors.As(err, new(*DeadlineError))) {
+		r.saveDurations(ctx)
+	}
+	return err
 }
 
 // needsCanary reports whether a disruption can break a node.
-func (d Disruption) needsCanary() bool { return d.AffectsPods || plan.ChangesSettings(d.Steps) }
+func (d Disruption) needsCanary() bool {
+	return d.Canary || d.AffectsPods || plan.ChangesSettings(d.Steps)
+}
+
+// onlyUncordons reports whether an earlier run has done everything else.
+func (d Disruption) onlyUncordons() bool {
+	return d.Uncordon && d.Drain == nil && len(d.Steps) == 0 && d.Reboot == nil
+}
 
 // guardedNodes returns what the disruptions ask of the Guard, by host.
 func (e *Env) guardedNodes(all []Disruption) map[string]disruption.Node {

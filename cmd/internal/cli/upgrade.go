@@ -262,6 +262,9 @@ func shownUpgrade(v *run.Run) view.Upgrade {
 	c := v.Prepared.Cluster
 	out := view.Upgrade{Cluster: c.Spec.Metadata.Name, Versions: v.Path.Stops, Former: c.Release.FormerVersion(), Components: v.Path.Changes, Stages: engine.Stages(v.Planned)}
 	out.Disruption = disruption(c, out.Stages)
+	for _, note := range v.Estimate.Notes() {
+		out.Disruption = append(out.Disruption, note.Cause)
+	}
 	return out
 }
 

@@ -117,6 +117,7 @@ func (r *Run) planHosts(ctx context.Context, checks Checks) error {
 	if err := r.ReadContents(ctx); err != nil {
 		return err
 	}
+	r.noteEstimate(ctx)
 	r.withdrawals, r.detached = r.findWithdrawals(ctx), r.findDetached(ctx)
 	return nil
 }

@@ -36,7 +36,8 @@ type Run struct {
 	Machines   []provision.Change               // the provider's plan
 	Absent     map[string]cluster.HostCondition // the hosts that do not run yet
 	Planned    []engine.Planned
-	Path       upgrade.Path // from the running versions to those of the spec
+	Estimate   engine.Estimate // of the first plan
+	Path       upgrade.Path    // from the running versions to those of the spec
 	Recipients state.Recipients
 	Unfinished []pending.Operation
 	Findings   []finding.Finding

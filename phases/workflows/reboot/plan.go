@@ -147,7 +147,21 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 			p.Notes = append(p.Notes, remedy.Problemf("the Kubernetes API will be unavailable while %s reboots", t.Name))
 		}
 	}
+	if seen.APIError == nil && seen.Nodes != nil {
+		p.Notes = append(p.Notes, r.estimate(ctx, p).Notes()...)
+	}
 	return p, nil
+}
+
+// estimate leaves out the standby hosts, whose start takes an unknown time.
+func (r *Rollout) estimate(ctx context.Context, p Plan) engine.Estimate {
+	awake := engine.Sequence{Phase: phase}
+	for _, t := range p.Targets {
+		if len(t.Steps) > 0 && !t.Standby {
+			awake.Disruptions = append(awake.Disruptions, r.disruption(t, event.Discard))
+		}
+	}
+	return r.Env.Estimate(ctx, []engine.Sequence{awake})
 }
 
 // skipBlocked takes the hosts out of a plan that are unreachable, or that the cluster cannot spare. It fails if no other
