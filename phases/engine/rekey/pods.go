@@ -92,6 +92,9 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 				return err
 			}
 		}
+		if err := o.hastenDaemons(ctx, e, strategies, since, to); err != nil {
+			return err
+		}
 		begun := health.Condition{Name: "pods restarted with the new CA", Timeout: podsTimeout, Every: time.Second, GiveUp: o.overtaken}
 		roller := daemonRoller{}
 		old := oldPods{list: func(ctx context.Context, visit func(kube.Workload, *corev1.Pod), namespaces ...string) error {

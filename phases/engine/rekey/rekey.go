@@ -7,12 +7,14 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/components"
 	"clusterctl/components/network"
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/model/access"
+	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/inputs"
 	"clusterctl/phases/storage/state"
 	"clusterctl/pki"
@@ -31,6 +33,10 @@ type Rotator struct {
 	BeforeRestart func(context.Context, *access.Clients, event.Sink) error
 	// ReplacePods evicts pods, which are listed by node, in a rollout.
 	ReplacePods func(context.Context, map[string][]types.UID, event.Sink) error
+	// Width returns the most workers that a rollout disrupts at the same time.
+	Width func(*cluster.Model) (int, error)
+	// ReplaceDaemonPods evicts pods of rolling DaemonSets, which are listed by node, in a rollout.
+	ReplaceDaemonPods func(context.Context, map[string][]*corev1.Pod, event.Sink) error
 	// RenewAgentTokens restarts the CNI's agents if they may have copied a token from before a time. It prompts unless confirmed is true.
 	RenewAgentTokens func(ctx context.Context, since time.Time, confirmed bool) error
 	// RestartFailed records why the restart of pods stopped. That step runs between two runs of Up, without the lock.

@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
+	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision/event"
@@ -24,6 +25,21 @@ import (
 func (w *Workflow) replacePods(ctx context.Context, pods map[string][]types.UID, to event.Sink) error {
 	return run.Connect(ctx, w.Session, w.intent, func(r *run.Run) error {
 		return disrupt(ctx, r, to, func(ctx context.Context, _ *session.Locked) error { return r.Env.ReplacePods(ctx, "pods", pods, to) })
+	})
+}
+
+// width implements rekey.Rotator.Width.
+func width(c *cluster.Model) (int, error) {
+	limits, err := engine.Limits(c)
+	return engine.Width(c, limits), err
+}
+
+// replaceDaemonPods implements rekey.Rotator.ReplaceDaemonPods.
+func (w *Workflow) replaceDaemonPods(ctx context.Context, pods map[string][]*corev1.Pod, to event.Sink) error {
+	return run.Connect(ctx, w.Session, w.intent, func(r *run.Run) error {
+		return disrupt(ctx, r, to, func(ctx context.Context, l *session.Locked) error {
+			return engine.Rollout{Env: r.Env, Phase: "pods", Events: to, Record: l.Record}.ReplaceDaemonPods(ctx, pods)
+		})
 	})
 }
 

@@ -85,6 +85,7 @@ func New(s session.Session, c command.Command) *Workflow {
 	w.stages = &rekey.Rotator{
 		Spec: s.Spec, State: s.State, ResumesRollback: s.RepeatsUnfinishedRun("--rollback"),
 		Up: w.Stage, Inspect: w.inspect, ReplacePods: w.replacePods, RenewAgentTokens: w.renewAgentTokens, RestartFailed: s.RecordStop,
+		Width: width, ReplaceDaemonPods: w.replaceDaemonPods,
 		Progress: func() (event.Sink, func()) {
 			screen := s.OpenScreen()
 			return screen, screen.Close
