@@ -76,6 +76,7 @@ var measurements = []measurement{
 	{"plan", "plan for 1,000 SSH hosts, as a model", measurePlan},
 	{"hosts", "plan and up without changes with 1,000 simulated SSH hosts", measureHosts},
 	{"rollout-cost", "upgrade of 100 and 1,000 simulated workers with 20 pods each", measureRolloutCost},
+	{"rollout-pace", "upgrades, reboots and a CA rotation of 100 and 1,000 simulated workers, relative to the spec's limit", measureRolloutPace},
 	{"window", "rollout of 50 simulated workers in a sliding window and in fixed batches", measureWindow},
 	{"cloud", "Pulumi's engine with 50 mock machines", measureCloud},
 }

@@ -2,23 +2,18 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os/exec"
-	"strings"
 )
 
-// measureRolloutCost runs TestRolloutCost, because only a test has a fake clock.
+// measureRolloutCost shows how the cost of an upgrade grows with the workers.
 func measureRolloutCost(ctx context.Context, _ *bench) (out []row, err error) {
 	var costs [2][5]float64
 	for i, workers := range []int{manyHosts / 10, manyHosts} {
-		cmd := exec.CommandContext(ctx, "go", "test", "-vet=off", "-count=1", "-v", "-cpu=1", "-timeout=0", "-run=TestRolloutCost", "./cmd/internal/simulation")
-		cmd.Env = append(cmd.Environ(), fmt.Sprint("WORKERS=", workers))
-		text, errTest := cmd.CombinedOutput()
-		_, line, _ := strings.Cut(string(text), "cost: ")
 		c := &costs[i]
-		if _, err := fmt.Sscanf(line, "%f requests, %f MB, %f commands, %f CPU seconds, %f MB", &c[0], &c[1], &c[2], &c[3], &c[4]); err != nil || errTest != nil {
-			return nil, fmt.Errorf("%w\n%s", errors.Join(errTest, err), text)
+		err := simulate(ctx, "TestRolloutCost", []string{fmt.Sprint("WORKERS=", workers)},
+			"cost: ", "%f requests, %f MB, %f commands, %f CPU seconds, %f MB", &c[0], &c[1], &c[2], &c[3], &c[4])
+		if err != nil {
+			return nil, err
 		}
 	}
 	for i, name := range []string{"API requests", "API megabytes", "SSH commands", "CPU seconds", "megabytes of live heap"} {

@@ -3,6 +3,7 @@ package world
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -269,7 +270,7 @@ func (c *command) reboot() error {
 	}
 	return c.change("reboot", func() error {
 		c.halt()
-		c.bootAt = time.Now().Add(bootTime)
+		c.bootAt = time.Now().Add(cmp.Or(c.Delays.Boot, bootTime))
 		return nil
 	})
 }

@@ -174,6 +174,7 @@ func serveDNS(conn net.Conn, network string, conditions Conditions) {
 func (w *World) serveHTTP(to http.ResponseWriter, r *http.Request) {
 	at, response := r.Context().Value(http.LocalAddrContextKey).(endpoint), httptest.NewRecorder()
 	body, _ := io.ReadAll(r.Body) // A partial body fails to decode.
+	at.session.delay(r.Context(), w.Delays.Paths[r.URL.Path])
 	leave := w.enter()
 	switch at.unit {
 	case apiServer:

@@ -136,6 +136,7 @@ func (h shell) change(what string, do func() error) error {
 func (s *Session) holdsLock() bool { return s != nil && s.alive.Err() == nil && s.locks > 0 }
 
 func (h shell) Put(ctx context.Context, files ...host.File) error {
+	h.session.delay(ctx, 0)
 	defer h.enter()()
 	h.usage.Commands++
 	h.sent = time.Now()
@@ -171,12 +172,7 @@ func (h shell) Run(ctx context.Context, cmd host.Cmd) (host.Result, error) {
 	var printed bytes.Buffer
 	h.sent = time.Now()
 	c := &command{shell: h, ctx: ctx, args: cmd.Args, in: cmp.Or[io.Reader](cmd.Stdin, &bytes.Buffer{}), stream: cmp.Or[io.Writer](cmd.Stdout, &printed)}
-	if delay := h.session.Slow[h.name]; delay > 0 {
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-		}
-	}
+	h.session.delay(ctx, h.session.Slow[h.name])
 	leave := h.enter()
 	h.usage.Commands++
 	err := cmp.Or(ctx.Err(), h.reachable())

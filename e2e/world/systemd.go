@@ -83,7 +83,7 @@ func (m *machine) unitNamed(name string) *unit {
 
 // running returns a unit's process after it has started up, or nil.
 func (m *machine) running(name string) *process {
-	if u := m.units[name]; u != nil && u.process != nil && time.Since(u.process.since) >= 2*m.Tick {
+	if u := m.units[name]; u != nil && u.process != nil && time.Since(u.process.since) >= m.startTime(name) {
 		return u.process
 	}
 	return nil

@@ -23,7 +23,7 @@ func (db *database) terminate(p *corev1.Pod) {
 	} else if p.DeletionTimestamp == nil {
 		ending := *p
 		ending.DeletionTimestamp = new(metav1.Now())
-		if grace := time.Duration(ptr.Deref(p.Spec.TerminationGracePeriodSeconds, 0)) * time.Second; grace > time.Hour { // Such a pod uses all of it.
+		if grace := time.Duration(ptr.Deref(p.Spec.TerminationGracePeriodSeconds, 0)) * time.Second; grace > time.Hour || p.Labels[SlowStopLabel] != "" { // Such a pod uses all of it.
 			ending.DeletionTimestamp = new(metav1.NewTime(time.Now().Add(grace)))
 		}
 		db.put("pods", &ending)
@@ -88,6 +88,12 @@ func (db *database) runWorkloads() {
 		for _, d := range list[*appsv1.Deployment](db, "deployments", namespace, nil) {
 			db.deploy(d)
 		}
+		for _, s := range list[*appsv1.StatefulSet](db, "statefulsets", namespace, nil) {
+			db.runStatefulSet(s)
+		}
+		for _, d := range list[*appsv1.DaemonSet](db, "daemonsets", namespace, nil) {
+			db.runDaemonSet(d)
+		}
 		db.countBudgets(namespace)
 	}
 	db.schedule()
@@ -102,8 +108,7 @@ func (db *database) deploy(d *appsv1.Deployment) {
 		set.Labels = map[string]string{appsv1.DefaultDeploymentUniqueLabelKey: hash}
 		set.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(d, appsv1.SchemeGroupVersion.WithKind("Deployment"))}
 		set.Spec.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey] = hash
-		trust := []corev1.VolumeProjection{{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: corev1.LocalObjectReference{Name: caConfigMap}}}}
-		set.Spec.Template.Spec.Volumes = append(set.Spec.Template.Spec.Volumes, corev1.Volume{VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: trust}}})
+		set.Spec.Template.Spec = withTrust(set.Spec.Template.Spec)
 		db.put("replicasets", set)
 	}
 	current := func(p *corev1.Pod) bool { return p.Labels[appsv1.DefaultDeploymentUniqueLabelKey] == hash }
@@ -127,6 +132,13 @@ func (db *database) deploy(d *appsv1.Deployment) {
 	}
 }
 
+// withTrust mounts the cluster's CA, as the admission of service accounts does.
+func withTrust(pod corev1.PodSpec) corev1.PodSpec {
+	trust := []corev1.VolumeProjection{{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: corev1.LocalObjectReference{Name: caConfigMap}}}}
+	pod.Volumes = append(slices.Clone(pod.Volumes), corev1.Volume{VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: trust}}})
+	return pod
+}
+
 // schedule gives each Pending pod the node with the fewest pods among those whose taints it tolerates.
 func (db *database) schedule() {
 	load := map[string]int{}
@@ -143,8 +155,9 @@ func (db *database) schedule() {
 			}
 			continue
 		}
+		pinned := p.Labels[pinnedLabel]
 		for _, n := range nodes {
-			if load[n.Name] < least && !slices.ContainsFunc(n.Spec.Taints, func(taint corev1.Taint) bool {
+			if (pinned == "" || pinned == n.Name) && load[n.Name] < least && !slices.ContainsFunc(n.Spec.Taints, func(taint corev1.Taint) bool {
 				return !slices.ContainsFunc(p.Spec.Tolerations, func(t corev1.Toleration) bool { return t.Key == "" || t.Key == taint.Key })
 			}) {
 				bound.Spec.NodeName, least = n.Name, load[n.Name]

@@ -25,6 +25,8 @@ type World struct {
 	OperatorAhead time.Duration
 	// Tick is the time between two rounds of the controllers. A process starts in 2 ticks, a pod in 4, and a Lease is renewed after 20.
 	Tick time.Duration
+	// Delays must not change while a command runs.
+	Delays Delays
 
 	mu        sync.Mutex
 	scratch   string // a directory
