@@ -177,6 +177,9 @@ func syntaxProblem(err error, data []byte) Problem {
 // after it compares spellings: versions, host names and addresses. What it cannot read it leaves
 // as it is for validation to report.
 func (c *Cluster) normalize() {
+	for i, p := range c.Spec.Workers {
+		c.Spec.Workers[i].KubernetesVersion = normalVersion(p.KubernetesVersion)
+	}
 	k := &c.Spec.Kubernetes
 	k.Version = normalVersion(k.Version)
 	c.Metadata.Name = strings.ToLower(c.Metadata.Name)

@@ -243,6 +243,8 @@ type WorkerPool struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Node taints.
 	Taints []Taint `json:"taints,omitempty"`
+	// Kubernetes version of this pool's kubelet and kube-proxy, such as v1.37.4. It can be up to three minor versions older than kubernetes.version, which is the default.
+	KubernetesVersion string `json:"kubernetesVersion,omitempty" jsonschema:"pattern=^v?[0-9]+[.][0-9]+[.][0-9]+(-[0-9A-Za-z.-]+)?$"`
 	// Number or percentage of this pool's workers to restart at a time. The pool then does not count against upgradePolicy.maxUnavailable.
 	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$"`
 	// KubeletConfiguration fields for this pool, merged over kubernetes.kubeletConfig.

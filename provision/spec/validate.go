@@ -26,6 +26,7 @@ func (v *validator) validate() []Problem {
 		return v.problems
 	}
 	v.checkKubernetes()
+	v.checkPoolVersions()
 	v.checkArguments()
 	v.checkControlPlaneFiles()
 	v.checkKubeletConfigs()

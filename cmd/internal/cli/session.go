@@ -176,6 +176,12 @@ func checkRelease(c *spec.Cluster) error {
 		}
 		return &UsageError{fmt.Errorf("%s: spec.kubernetes.version: %w", place, err)}
 	}
+	for i, p := range c.Spec.Workers {
+		if _, err := release.For(p.KubernetesVersion); err != nil && p.KubernetesVersion != "" {
+			field := fmt.Sprintf("spec.workers[%d].kubernetesVersion", i)
+			return &UsageError{fmt.Errorf("%s: %s: %w", c.Origin(field), field, err)}
+		}
+	}
 	return nil
 }
 

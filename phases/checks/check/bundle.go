@@ -21,6 +21,7 @@ import (
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/report/finding"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // BundleCheck is the check of what a plan sends. The spec cannot make it a warning: hosts compare digests too.
@@ -88,22 +89,34 @@ func componentVectors(c *cluster.Model, paths map[string]string) ([]arguments.Ve
 		{Component: "kube-apiserver", Program: program, Version: version, Args: kubernetes.APIServerArgs(n), Own: own(k.APIServerArgs), Field: field + "apiServerArgs"},
 		{Component: "kube-controller-manager", Program: program, Version: version, Args: kubernetes.ControllerManagerArgs(n), Own: own(k.ControllerManagerArgs), Field: field + "controllerManagerArgs"},
 		{Component: "kube-scheduler", Program: program, Version: version, Args: kubernetes.SchedulerArgs(n), Own: own(k.SchedulerArgs), Field: field + "schedulerArgs", Config: schedulerConfig},
-		{Component: "kubelet", Program: program, Version: version, Args: kubernetes.KubeletArgs(n), Own: own(k.KubeletArgs), Field: field + "kubeletArgs"},
-		{Component: "kube-proxy", Program: program, Version: version, Args: own(k.KubeProxyArgs), Own: own(k.KubeProxyArgs), Field: field + "kubeProxyArgs"},
 	}
-	if configured := configuredGates(c); len(configured) > 0 {
-		out = append(out, arguments.Vector{Component: "kubelet", Program: program, Version: version, Own: configured, Field: "kubeletConfig.featureGates"})
+	pools, held := []string{""}, c.HeldPools()
+	for _, p := range c.Spec.Spec.Workers {
+		if held[p.Name] == "" {
+			pools = append(pools, p.Name)
+		}
 	}
+	out = append(out, nodeVectors(k, kubernetes.KubeletArgs(n), configuredGates(c, pools...), program, version)...)
 	out = slices.DeleteFunc(out, func(v arguments.Vector) bool { return c.Release.Of(v.Component).Kubernetes != version }) // it stays as it is
 	return out, nil
 }
 
-// configuredGates returns the feature gates in the kubeletConfig of all nodes, as one flag for each.
-func configuredGates(c *cluster.Model) []string {
-	pools := []string{""}
-	for _, p := range c.Spec.Spec.Workers {
-		pools = append(pools, p.Name)
+// nodeVectors returns the arguments of the node components for one binary.
+func nodeVectors(k spec.Kubernetes, kubeletArgs, configured []string, program, version string) []arguments.Vector {
+	const field = "spec.kubernetes."
+	out := []arguments.Vector{
+		{Component: "kubelet", Program: program, Version: version, Args: kubeletArgs, Own: own(k.KubeletArgs), Field: field + "kubeletArgs"},
+		{Component: "kube-proxy", Program: program, Version: version, Args: own(k.KubeProxyArgs), Own: own(k.KubeProxyArgs), Field: field + "kubeProxyArgs"},
 	}
+	if len(configured) > 0 {
+		out = append(out, arguments.Vector{Component: "kubelet", Program: program, Version: version, Own: configured, Field: "kubeletConfig.featureGates"})
+	}
+	return out
+}
+
+// configuredGates returns the feature gates in the kubeletConfig of some pools, as one flag for each. The pool "" is the
+// control plane.
+func configuredGates(c *cluster.Model, pools ...string) []string {
 	var out []string
 	for _, pool := range pools {
 		config, _ := c.Spec.KubeletLayers(pool).Over(kubeletv1.KubeletConfiguration{}) // Validation reports the error.
@@ -160,7 +173,8 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, arguments.Check(ctx, vectors)
+	held := heldVectors(in)
+	return nil, arguments.Check(ctx, slices.Concat(vectors, held, gates(held)))
 }
 
 // argumentsUnchecked is the finding of a plan that did not download the binaries.

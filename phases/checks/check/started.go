@@ -40,7 +40,7 @@ func startedArguments(ctx context.Context, in Input) ([]finding.Finding, error) 
 	if err != nil {
 		return nil, err
 	}
-	vectors = slices.DeleteFunc(vectors, func(v arguments.Vector) bool {
+	vectors = slices.DeleteFunc(append(vectors, heldVectors(in)...), func(v arguments.Vector) bool {
 		return len(v.Own) == 0 && v.Config == nil || !started[v.Component] && !restores
 	})
 	if len(vectors) > 0 && slices.ContainsFunc(in.Bundles, (*bundle.Bundle).Remote) {

@@ -186,6 +186,7 @@ func cgroupVersion(m machine) []Finding {
 		return nil
 	}
 	kubernetes := m.spec().Kubernetes.Version
+	kubernetes = cmp.Or(m.in.Spec.HeldPools(kubernetes)[m.host.Pool], kubernetes)
 	if m.container() {
 		return warning(remedy.Do("no action needed for testing").Then("production hosts should use cgroup v2"), "the host uses cgroup v1, and the kubelet is configured to accept it")
 	}

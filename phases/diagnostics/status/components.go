@@ -38,8 +38,16 @@ func (s *Status) readComponents(c *cluster.Model, note func(finding.Finding)) {
 	s.Former = wanted.FormerVersion()
 	wanted = appliedVersions(wanted, c.Applied, s.Hosts)
 	s.Warnings = append(s.Warnings, newerVersions(wanted, s.Hosts)...)
+	desired := c.Desired
+	desired.Release = wanted
+	held := desired.HeldHosts()
 	for i, h := range s.Hosts {
 		s.Hosts[i].Components = componentVersions(h.vitals, wanted)
+		for j, component := range s.Hosts[i].Components {
+			if held[h.Name] != "" && cluster.FollowsPool(component.Name) {
+				s.Hosts[i].Components[j].Wanted = held[h.Name]
+			}
+		}
 	}
 }
 

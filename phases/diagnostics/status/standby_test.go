@@ -1,11 +1,14 @@
 package status_test
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
 
+	"clusterctl/components"
 	"clusterctl/components/autoscaler/scaling"
+	"clusterctl/components/release"
 	"clusterctl/e2e/phasetest"
 	"clusterctl/phases/diagnostics/status"
 	"clusterctl/phases/model/cluster"
@@ -56,6 +59,25 @@ func TestStandbyHostsAreOutdatedOnlyByTheirOwnSettings(t *testing.T) {
 		c.change(&model.Spec.Spec)
 		if got, err := model.Outdated(); err != nil || len(got) != c.outdated {
 			t.Errorf("%s: outdated hosts are %v, error %v", name, got, err)
+		}
+	}
+}
+
+func TestStandbyHostsFollowTheVersionOfTheirPool(t *testing.T) {
+	model := standbyCluster(t, func(*scaling.Host) {})
+	held, err := release.For("v1.36.8")
+	if err != nil {
+		t.Fatal(err)
+	}
+	binaries := maps.Clone(model.Programs.For(""))
+	older := binaries["kubernetes"]
+	older.Version = held.Kubernetes
+	binaries["kubernetes"] = older
+	model.Held = map[string]cluster.HeldBundle{held.Kubernetes: {Release: held, Programs: components.Programs{"amd64": binaries}}}
+	for version, want := range map[string]int{held.Kubernetes: 1, model.Release.Kubernetes: 0} {
+		model.Spec.Spec.Workers[0].KubernetesVersion = version
+		if got, err := model.Outdated(); err != nil || len(got) != want {
+			t.Errorf("%s: outdated hosts are %v, error %v", version, got, err)
 		}
 	}
 }

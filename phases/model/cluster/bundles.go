@@ -65,6 +65,9 @@ func (c *Model) BundleRecords() []state.BundleRecord {
 	}
 	add(c.Release.Kubernetes, c.Programs)
 	add(c.Release.FormerVersion(), c.FormerPrograms)
+	for _, version := range slices.Sorted(maps.Keys(c.Held)) {
+		add(version, c.Held[version].Programs)
+	}
 	return out
 }
 

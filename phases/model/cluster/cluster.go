@@ -187,6 +187,12 @@ func (c *Model) of(comp components.Component, n components.Node) ([]resource.Res
 	if c.Release.Former != nil && !release.Emulates(comp.Name()) {
 		n.Release, n.Binaries = *c.Release.Former, c.FormerPrograms.For(n.Facts.Arch)
 	}
+	if FollowsPool(comp.Name()) {
+		var err error
+		if n, err = c.inPoolVersion(n); err != nil {
+			return nil, err
+		}
+	}
 	rs, err := comp.Resources(n)
 	if err != nil {
 		return nil, fmt.Errorf("%s on %s: %w", comp.Name(), n.Host.Name, err)

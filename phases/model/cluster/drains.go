@@ -38,7 +38,7 @@ func (c *Model) needsDrain(h inventory.Host) bool {
 // KubeletDisruptsPods reports whether a node's kubelet changes its minor version, or how it pins pods to CPUs and memory.
 // Kubernetes requires a drain before either change.
 func (c *Model) KubeletDisruptsPods(h inventory.Host) bool {
-	from, to := c.Running[h.Name]["kubelet"], c.Release.Of("kubelet").Kubernetes
+	from, to := c.Running[h.Name]["kubelet"], c.KubeletVersion(h)
 	return from != "" && (!sameMinor(from, to) || c.Hosts[h.Name].Pinning != kubernetes.Pinning(kubernetes.KubeletArgs(c.Node(h))))
 }
 

@@ -15,6 +15,9 @@ func Former(c Desired, running, emulating Versions) (*release.Release, error) {
 	if !c.Spec.Spec.UpgradePolicy.Emulate {
 		return nil, nil
 	}
+	if running.Of("kube-apiserver") == "" { // Only the nodes tell the version then.
+		running = c.withoutHeld(running)
+	}
 	v, err := upgrade.Former(upgrade.Request{Running: running, Emulating: emulating, To: c.Release})
 	if err != nil || v == "" {
 		return nil, err

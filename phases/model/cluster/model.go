@@ -26,8 +26,9 @@ type Desired struct {
 	Secrets   *pki.Secrets
 	Identity  components.Identity
 
-	Programs       components.Programs // binaries of Release
-	FormerPrograms components.Programs // binaries of Release.Former
+	Programs       components.Programs   // binaries of Release
+	FormerPrograms components.Programs   // binaries of Release.Former
+	Held           map[string]HeldBundle // by version
 
 	CloudObjects []resource.Resource // the manifest of the user's cloud controller
 	Addons       []addon.Addon       // in installation order

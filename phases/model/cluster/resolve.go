@@ -44,7 +44,7 @@ func Provisional(desired Desired, snapshot Snapshot, request Request) (*Model, e
 func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 	c := &Model{Desired: desired, Request: request, Hosts: map[string]HostStatus{}, Running: Versions{}, Emulating: Versions{}}
 	if b := snapshot.Bundles; b != nil {
-		c.Programs, c.Release.Former, c.FormerPrograms = b.Programs, b.Former, b.FormerPrograms
+		c.Programs, c.Release.Former, c.FormerPrograms, c.Held = b.Programs, b.Former, b.FormerPrograms, b.Held
 	}
 	c.Leaving = Leavers(c.Inventory, slices.Concat(c.Before.Hosts, c.toClean()))
 	for i, l := range c.Leaving {

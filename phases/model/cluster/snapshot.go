@@ -58,4 +58,5 @@ type Bundles struct {
 	Programs       components.Programs
 	Former         *release.Release // the release that the control plane emulates; may be nil
 	FormerPrograms components.Programs
+	Held           map[string]HeldBundle // by version
 }

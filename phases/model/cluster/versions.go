@@ -65,8 +65,11 @@ func sameMinor(a, b string) bool {
 func (c *Model) AwaitingUpgrade(hosts []inventory.Host) (names []string) {
 	for _, h := range hosts {
 		if slices.ContainsFunc([]string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet"}, func(unit string) bool {
-			running := c.Running[h.Name][unit]
-			return running != "" && running != c.Release.Of(unit).Kubernetes
+			running, wanted := c.Running[h.Name][unit], c.Release.Of(unit).Kubernetes
+			if FollowsPool(unit) {
+				wanted = c.KubeletVersion(h)
+			}
+			return running != "" && running != wanted
 		}) {
 			names = append(names, h.Name)
 		}
@@ -78,7 +81,7 @@ func (c *Model) AwaitingUpgrade(hosts []inventory.Host) (names []string) {
 // if the hosts differ. emulating reports whether the API servers emulate the previous minor version.
 func (c *Model) ServedVersion() (version string, emulating bool) {
 	for _, unit := range []string{"kube-apiserver", "kubelet"} {
-		for host, running := range c.Running {
+		for host, running := range c.withoutHeld(c.Running) {
 			emulates := c.Emulating[host][unit] != ""
 			switch {
 			case running[unit] == "":

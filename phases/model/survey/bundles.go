@@ -11,9 +11,19 @@ import (
 	"clusterctl/phases/model/cluster"
 )
 
-// loadBundles returns the binaries for every architecture of the hosts and for the release that the control plane
+// loadBundles returns all binaries that the hosts need, and reports whether they differ from those of the model.
+func (s *survey) loadBundles() (cluster.Bundles, bool, error) {
+	out, changed, err := s.loadReleases()
+	if err != nil {
+		return out, changed, err
+	}
+	added, err := s.loadHeld(&out)
+	return out, changed || added, err
+}
+
+// loadReleases returns the binaries for every architecture of the hosts and for the release that the control plane
 // emulates. It reports whether they differ from those of the model. Preflight reports an architecture without a bundle.
-func (s *survey) loadBundles() (out cluster.Bundles, changed bool, err error) {
+func (s *survey) loadReleases() (out cluster.Bundles, changed bool, err error) {
 	c := s.Cluster
 	out = cluster.Bundles{Programs: maps.Clone(c.Programs), Former: c.Release.Former, FormerPrograms: c.FormerPrograms}
 	for name := range s.snapshot.Reports {

@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // Request is the question.
@@ -20,13 +21,14 @@ type Request struct {
 	Running    map[string]map[string]string // by host and unit: version of the running program
 	Emulating  map[string]map[string]string // of those that emulate: the minor version, such as 1.36
 	To         release.Release
-	Supported  []string         // versions of Kubernetes that a step may lead to
-	Prerelease bool             // alpha, beta and release candidates are meant
-	Older      bool             // an older patch version is meant
-	Chain      bool             // more than one minor version is meant, one after the other
-	Emulate    bool             // each minor version is emulated until it is raised, so none can be skipped over
-	Backup     *version.Version // Kubernetes version of the backup that is being restored; nil: none, or unknown
-	Spec       string           // path, for the commands that people are told
+	Held       map[string]string // by host: the older version on which its node components stay
+	Supported  []string          // versions of Kubernetes that a step may lead to
+	Prerelease bool              // alpha, beta and release candidates are meant
+	Older      bool              // an older patch version is meant
+	Chain      bool              // more than one minor version is meant, one after the other
+	Emulate    bool              // each minor version is emulated until it is raised, so none can be skipped over
+	Backup     *version.Version  // Kubernetes version of the backup that is being restored; nil: none, or unknown
+	Spec       string            // path, for the commands that people are told
 }
 
 // older allows what is refused.
@@ -58,9 +60,6 @@ var (
 	plane = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 	node  = []string{"kubelet", "kube-proxy"}
 )
-
-// nodeSkew is how many minor versions a node's components may be older than an API server.
-const nodeSkew = 3
 
 // seen is a version that runs somewhere.
 type seen struct {
@@ -102,6 +101,7 @@ func Find(r Request) (Path, error) {
 	reasons := r.prerelease(to, all)
 	reasons = append(reasons, r.raised(to, all)...)
 	reasons = append(reasons, r.backwards(to, withoutNodesAhead(to, all))...)
+	reasons = append(reasons, r.heldBackwards(all)...)
 	stops, more := r.stops(to, of(all, plane...))
 	reasons = append(reasons, more...)
 	if len(stops) > 0 {
@@ -159,17 +159,15 @@ func (r Request) wanted(component string) string {
 func (r Request) changes(all []seen) []Change {
 	var out []Change
 	for _, component := range slices.Concat([]string{"etcd"}, plane, node, []string{"containerd", "aws-cloud-controller-manager"}) {
-		to := r.wanted(component)
-		var from []string
-		differs := false
-		these := of(all, component)
+		these, from := of(all, component), map[string][]string{}
 		slices.SortStableFunc(these, func(a, b seen) int { return a.v.Compare(b.v) })
 		for _, s := range these {
-			from = append(from, s.text())
-			differs = differs || s.text() != to
+			from[r.wantedOf(s)] = append(from[r.wantedOf(s)], s.text())
 		}
-		if differs {
-			out = append(out, Change{component, slices.Compact(from), to})
+		for _, to := range slices.Backward(slices.Sorted(maps.Keys(from))) { // Pools can have different versions.
+			if running := slices.Compact(from[to]); len(running) > 1 || running[0] != to {
+				out = append(out, Change{component, running, to})
+			}
 		}
 	}
 	return out
@@ -266,8 +264,8 @@ func (r Request) skew(stop string, planes, nodes []seen) remedy.Problems {
 		now = s.behaves()
 	}
 	for _, s := range nodes {
-		if behind := release.Minor(to) - release.Minor(s.v); behind > nodeSkew {
-			out = append(out, remedy.Problemf("cannot upgrade to v%s: %s; the node would be %d minor versions behind, but the maximum version skew is %d", to, s, behind, nodeSkew).
+		if behind := release.Minor(to) - release.Minor(s.v); behind > spec.NodeSkew {
+			out = append(out, remedy.Problemf("cannot upgrade to v%s: %s; the node would be %d minor versions behind, but the maximum version skew is %d", to, s, behind, spec.NodeSkew).
 				With(remedy.Do("upgrade the node to the current API server version first").Run("clusterctl", "upgrade", r.Spec, "--to", cmp.Or(r.best(release.Minor(now)), "VERSION"))))
 		}
 	}

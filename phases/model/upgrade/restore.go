@@ -15,10 +15,10 @@ func (r Request) replacedByRestore(to *version.Version, all []seen) bool {
 	if r.Backup == nil || release.Minor(r.Backup) != release.Minor(seen{v: to, emulated: r.To.Emulated()}.behaves()) {
 		return false
 	}
-	kubernetes, pending := of(all, slices.Concat(plane, node)...), func(s seen) bool { return s.text() != r.wanted(s.component) }
+	kubernetes, pending := of(all, slices.Concat(plane, node)...), func(s seen) bool { return s.text() != r.wantedOf(s) }
 	unfinished := slices.ContainsFunc(kubernetes, pending) && slices.ContainsFunc(kubernetes, func(s seen) bool { return s.v.Equal(to) && !pending(s) })
 	return unfinished || r.To.Former == nil && slices.ContainsFunc(append(kubernetes, of(all, "etcd")...), func(s seen) bool {
-		wanted, err := version.NewSemver(r.wanted(s.component))
+		wanted, err := version.NewSemver(r.wantedOf(s))
 		return err == nil && release.Minor(wanted) != release.Minor(s.behaves())
 	})
 }

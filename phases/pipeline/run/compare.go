@@ -64,7 +64,8 @@ func Compare(ctx context.Context, s session.Session, in Comparison) (*Run, error
 		return nil, err
 	}
 	c := r.Model()
-	r.Path, err = upgrade.Find(upgrade.Request{Spec: r.Spec.Path, Emulate: r.Spec.Spec.UpgradePolicy.Emulate, Running: c.Running, To: c.Release, Supported: release.Supported()})
+	r.Path, err = upgrade.Find(upgrade.Request{Spec: r.Spec.Path, Emulate: r.Spec.Spec.UpgradePolicy.Emulate, Running: c.Running, To: c.Release,
+		Held: c.HeldHosts(), Supported: release.Supported()})
 	if err != nil {
 		return nil, session.WithCode("upgrade-path", err)
 	}

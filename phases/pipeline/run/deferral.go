@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/hashicorp/go-version"
@@ -62,9 +63,11 @@ func (r *Run) noteDeferral() {
 func (r *Run) atRunningVersion(ctx context.Context, intent Intent, checks Checks) (*Run, error) {
 	why := errors.New("the upgrade has already begun, or the bundle has newer components")
 	running, emulating := r.Model().ServedVersion()
-	if wanted := r.Spec.Spec; running != "" && (running != wanted.Kubernetes.Version || emulating != wanted.UpgradePolicy.Emulate) {
+	s := withVersion(r.Session, running, emulating)
+	s.Spec.Spec.Workers = r.Model().RunningPools(running)
+	samePools := maps.Equal(s.Spec.HeldPools(r.Model().Release.Of("kubelet").Kubernetes), r.Model().HeldPools())
+	if wanted := r.Spec.Spec; running != "" && (running != wanted.Kubernetes.Version || emulating != wanted.UpgradePolicy.Emulate || !samePools) {
 		r.Close()
-		s := withVersion(r.Session, running, emulating)
 		held, err := inspectValidAddons(ctx, s, intent, checks)
 		if why = err; err == nil {
 			if r.Verdict() != nil || held.Verdict() == nil {

@@ -186,7 +186,7 @@ func (r *Run) planSteps(seen cluster.Snapshot) (err error) {
 	}
 	c, policy := r.Model(), r.Intent.Policy
 	r.Findings = append(preflight.Run(r.preflightInput()), r.Intent.Findings...)
-	policy.Spec, policy.Emulate = r.Spec.Path, r.Spec.Spec.UpgradePolicy.Emulate
+	policy.Spec, policy.Emulate, policy.Held = r.Spec.Path, r.Spec.Spec.UpgradePolicy.Emulate, c.HeldHosts()
 	policy.Running, policy.Emulating, policy.To, policy.Supported = c.Running, c.Emulating, c.Release, release.Supported()
 	if r.Path, err = upgrade.Find(policy); err != nil {
 		return session.WithCode("upgrade-path", err)

@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-version"
@@ -58,6 +59,9 @@ func refuseUpgrade(r *run.Run) error {
 		return nil
 	}
 	c, emulate := r.Model(), ""
+	if slices.ContainsFunc(c.RunningPools(c.Running.Of("kube-apiserver")), func(p spec.WorkerPool) bool { return p.KubernetesVersion != "" }) && c.Emulating.None() {
+		emulate = " and each pool's kubernetesVersion to the version that it runs,"
+	}
 	if !c.Emulating.None() {
 		emulate = " and spec.upgradePolicy.emulate to true,"
 	}

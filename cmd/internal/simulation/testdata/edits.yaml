@@ -197,6 +197,7 @@ samples:
     addons: {manifests: [{name: one, path: a/manifest.yaml}, {name: two, path: b/manifest.yaml, namespace: b}]}
   - controlPlane: {virtualIP: 192.0.2.100 => 192.0.2.101, hosts: [{<<: *node, address: 192.0.2.12 => 192.0.2.13, power: *noPower}]}
   - controlPlane: {hosts: [{<<: *proxy, privateAddress: 192.0.2.12 => 192.0.2.13}]}
+  - {kubernetes: {version: v1.37.4}, workers: [{kubernetesVersion: v1.36.7 => v1.36.8}]}
   - workers: [{hosts: [{<<: *node, address: 192.0.2.22 => 192.0.2.23}]}]
   - workers: [{hosts: [{<<: *proxy, privateAddress: 192.0.2.22 => 192.0.2.23}]}]
   - workers: [{autoscaling: {max: 1}, hosts: [{power: {start: [a => b], stop: [a => b]}}]}]
