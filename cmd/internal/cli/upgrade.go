@@ -141,9 +141,9 @@ func (f *upgradeFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.unavailable, "max-unavailable", "", "`number` or percentage of workers to upgrade at a time, in all pools together (default: from the spec)")
 	flags.DurationVar(&f.timeout, "drain-timeout", 0, "time limit for draining a node (default: from the spec)")
 	flags.StringVar(&f.stuck, "stuck-budget", "", "action when a drain times out, for example because of a PodDisruptionBudget: \"stop\" ends the upgrade, \"skip\" skips the node, \"delete\" deletes the pods (default: from the spec)")
-	flags.BoolVar(&f.chain, "chain", false, "upgrade through multiple minor versions in sequence")
+	flags.BoolVar(&f.chain, "chain", false, "upgrade the control plane through multiple minor versions, and each worker as few times as possible")
 	flags.BoolVar(&f.prerelease, "allow-prerelease", false, "allow an alpha, beta or release candidate version")
-	flags.BoolVar(&f.older, "allow-downgrade", false, "allow a patch downgrade")
+	flags.BoolVar(&f.older, "allow-downgrade", false, "allow a patch downgrade, or an older kubernetesVersion for a pool")
 }
 
 // upgrade goes to the wanted version, over the versions between when it may.
@@ -163,24 +163,10 @@ func (o *clusterOptions) upgrade(ctx context.Context, path string, f *upgradeFla
 		return err
 	}
 	v.Close()
-	stops := v.Path.Stops
-	if len(stops) == 0 {
+	if len(v.Path.Stops) == 0 {
 		return s.up(ctx)
 	}
-	for i, stop := range stops {
-		if s, err = o.openUpgrade(path, f, stop); err != nil {
-			return err
-		}
-		if err := s.up(ctx); errors.Is(err, errDeclined) {
-			if i == 0 {
-				return err
-			}
-			return fmt.Errorf("upgrade step %d of %d (to Kubernetes %s) was canceled at the prompt; step %d (to Kubernetes %s) was already applied", i+1, len(stops), stop, i, stops[i-1])
-		} else if err != nil {
-			return fmt.Errorf("upgrade step %d of %d (to Kubernetes %s) failed: %w", i+1, len(stops), stop, err)
-		}
-	}
-	return nil
+	return o.upgradeChain(ctx, path, f, newChain(v.Path.Stops, v.Model()))
 }
 
 // openUpgrade opens a spec with what the flags say instead of it; version empty: the spec's.

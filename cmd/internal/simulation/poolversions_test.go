@@ -139,3 +139,37 @@ func (s *site) drains(command string) map[string]int {
 	}
 	return out
 }
+
+func TestChainDrainsEachWorkerOnce(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.addBundles(olderVersion, newestVersion)
+		s.layOutPools(olderVersion, "")
+		s.exits(0, "up --yes")
+		s.layOutPools(newestVersion, versions[1])
+		if got := fmt.Sprint(s.drains("upgrade --chain")); got != "map[w-1:1 w-2:1]" {
+			t.Errorf("drains %s", got)
+		}
+		s.requireKubelets(newestVersion, "cp-1", "w-1")
+		s.requireKubelets(versions[1], "w-2")
+		s.exits(0, "status")
+		s.exits(0, "plan --detailed-exitcode")
+	})
+}
+
+func TestChainDrainsTwiceIfTheSkewRequiresItAndStopsAtAPause(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.addBundles(oldestVersion, olderVersion, newestVersion)
+		s.layOutPools(oldestVersion, "")
+		s.exits(0, "up --yes")
+		s.layOutPools(newestVersion, "")
+		if got := fmt.Sprint(s.drains("upgrade --chain --pause-after w-1")); got != "map[w-1:1]" {
+			t.Errorf("drains before the pause: %s", got)
+		}
+		s.requireKubelets(versions[1], "cp-1", "w-1")
+		s.requireKubelets(oldestVersion, "w-2")
+		if got := fmt.Sprint(s.drains("upgrade --chain")); got != "map[w-1:1 w-2:2]" {
+			t.Errorf("drains after the pause: %s", got)
+		}
+		s.requireKubelets(newestVersion, "cp-1", "w-1", "w-2")
+	})
+}

@@ -105,6 +105,7 @@ func Find(r Request) (Path, error) {
 	stops, more := r.stops(to, of(all, plane...))
 	reasons = append(reasons, more...)
 	if len(stops) > 0 {
+		stops = r.afterNodesCatchUp(stops, all)
 		reasons = append(reasons, r.skew(stops[0], of(all, plane...), of(all, node...))...)
 	}
 	reasons = append(reasons, r.etcd(of(all, "etcd"), stops)...)

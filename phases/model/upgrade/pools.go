@@ -5,7 +5,9 @@ import (
 
 	"github.com/hashicorp/go-version"
 
+	"clusterctl/components/release"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // wantedOf is the version that a running component must have on its host.
@@ -26,4 +28,21 @@ func (r Request) heldBackwards(all []seen) remedy.Problems {
 		}
 	}
 	return nil
+}
+
+// afterNodesCatchUp begins a chain with the control plane's own version if a node is too old for the next one. An
+// interrupted chain can leave such nodes.
+func (r Request) afterNodesCatchUp(stops []string, all []seen) []string {
+	servers, nodes := newest(of(all, plane...)), oldest(of(all, node...))
+	if !r.Chain || servers == nil || nodes == nil || CanWait(nodes.v.String(), stops[0]) || !CanWait(nodes.v.String(), servers.v.String()) {
+		return stops
+	}
+	return slices.Insert(stops, 0, "v"+servers.v.String())
+}
+
+// CanWait reports whether a node may keep its kubelet's version until the control plane has reached another version.
+func CanWait(kubelet, plane string) bool {
+	from, err := version.NewSemver(kubelet)
+	to, other := version.NewSemver(plane)
+	return err == nil && other == nil && release.Minor(to)-release.Minor(from) <= spec.NodeSkew
 }
