@@ -49,20 +49,14 @@ spec:
 func TestPodsMoveAboutOnce(t *testing.T) {
 	const workers, singles, spread, replicas = 100, 200, 160, 5
 	const pods = singles + spread*replicas
-	c := harness.NewCluster(t, "e2e-moves", podMovesSpec)
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
-	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(c.StateDir(), "admin.kubeconfig"))
-	requireNoError(t, err)
-	config.QPS = -1
-	api, ctx := kubernetes.NewForConfigOrDie(config), t.Context()
-
+	_, api := upForSimulatedWorkers(t, podMovesSpec, "e2e-moves")
 	hosts, started := simulateWorkers(t, api, workers)
 	for i := range singles + spread {
 		d := history.Deployment(fmt.Sprint("app-", i), "app", 1)
 		if i >= singles {
 			d.Spec.Replicas = new(int32(replicas))
 		}
-		requireNoError(t, createOnSimulatedWorkers(ctx, api, d))
+		requireNoError(t, createOnSimulatedWorkers(t.Context(), api, d))
 	}
 	harness.Eventually(t, 5*time.Minute, "all pods run", func(context.Context) error {
 		if n := started.Load(); n < pods {
@@ -71,21 +65,35 @@ func TestPodsMoveAboutOnce(t *testing.T) {
 		return nil
 	})
 
+	began := time.Now()
+	drainInWindow(t, api, hosts, drain.Options{Timeout: 5 * time.Minute, Surge: &drain.Surge{Required: 5 * time.Minute, Scheduling: 5 * time.Second}})
+	moves := float64(started.Load()-pods) / pods
+	if t.Logf("%.3f moves for each of %d pods, in %s", moves, pods, time.Since(began).Round(time.Second)); moves < 1 || moves > 1.25 {
+		t.Error("each pod should move at least once, and at most 1.25 times on average")
+	}
+}
+
+func upForSimulatedWorkers(t *testing.T, text, name string) (*harness.Cluster, kubernetes.Interface) {
+	c := harness.NewCluster(t, name, text)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(c.StateDir(), "admin.kubeconfig"))
+	requireNoError(t, err)
+	config.QPS = -1
+	return c, kubernetes.NewForConfigOrDie(config)
+}
+
+// drainInWindow drains and uncordons workers with the scheduler and the defaults of a rollout.
+func drainInWindow(t *testing.T, api kubernetes.Interface, hosts []inventory.Host, options drain.Options) {
+	ctx := t.Context()
 	limits, err := plan.NewLimits(hosts, intstr.FromString("10%"), nil)
 	requireNoError(t, err)
 	guard := &disruption.Guard{API: func() *kube.Client { return &kube.Client{Interface: api} }, Spec: &spec.Cluster{}, Events: event.Discard}
-	options := drain.Options{Timeout: 5 * time.Minute, Surge: &drain.Surge{Required: 5 * time.Minute, Scheduling: 5 * time.Second}}
-	began := time.Now()
 	requireNoError(t, disruption.Window{Room: limits.Room, Canaries: true}.Roll(ctx, hosts, func(h inventory.Host) error {
 		if err := guard.Begin(ctx, "", disruption.Node{Name: h.Name, Drained: true}); err != nil {
 			return err
 		}
 		return errors.Join(drain.Node(ctx, api, h.Name, options, event.Discard), kube.Uncordon(ctx, api, h.Name), guard.End(ctx, "", h.Name, false))
 	}))
-	moves := float64(started.Load()-pods) / pods
-	if t.Logf("%.3f moves for each of %d pods, in %s", moves, pods, time.Since(began).Round(time.Second)); moves < 1 || moves > 1.25 {
-		t.Error("each pod should move at least once, and at most 1.25 times on average")
-	}
 }
 
 func requireNoError(t *testing.T, err error) {
@@ -101,6 +109,9 @@ func createOnSimulatedWorkers(ctx context.Context, api kubernetes.Interface, d *
 	_, err := api.AppsV1().Deployments(metav1.NamespaceDefault).Create(ctx, d, metav1.CreateOptions{})
 	return err
 }
+
+// usesGracePeriod is the annotation of a pod that stops only at the end of its grace period.
+const usesGracePeriod = "uses-grace-period"
 
 // simulateWorkers registers Nodes whose pods are ready as soon as they are scheduled, and counts the pods that have started.
 func simulateWorkers(t *testing.T, api kubernetes.Interface, n int) (hosts []inventory.Host, started *atomic.Int64) {
@@ -127,7 +138,11 @@ func simulateWorkers(t *testing.T, api kubernetes.Interface, n int) (hosts []inv
 	run := func(o any) { // The informer repeats a failed request at its next resync.
 		switch p := o.(*corev1.Pod); {
 		case p.DeletionTimestamp != nil:
-			_ = pods.Delete(ctx, p.Name, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))})
+			var stopping time.Duration
+			if p.Annotations[usesGracePeriod] != "" {
+				stopping = time.Until(p.DeletionTimestamp.Time)
+			}
+			time.AfterFunc(stopping, func() { _ = pods.Delete(ctx, p.Name, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))}) })
 		case p.Spec.NodeName != "" && !seen[p.UID]:
 			_, err := pods.Patch(ctx, p.Name, types.StrategicMergePatchType, []byte(`{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}`), metav1.PatchOptions{}, "status")
 			if seen[p.UID] = err == nil; err == nil {
