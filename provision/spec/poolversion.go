@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"k8s.io/apimachinery/pkg/util/version"
+	"github.com/hashicorp/go-version"
 
 	"clusterctl/provision/remedy"
 )
@@ -26,17 +26,17 @@ func (c *Cluster) HeldPools(cluster string) map[string]string {
 }
 
 func older(a, b string) bool {
-	one, err := version.ParseSemantic(a)
-	two, other := version.ParseSemantic(b)
+	one, err := version.NewSemver(a)
+	two, other := version.NewSemver(b)
 	return err == nil && other == nil && one.LessThan(two)
 }
 
 func (v *validator) checkPoolVersions() {
 	s := v.c.Spec
-	cluster, unknown := version.ParseSemantic(s.Kubernetes.Version)
+	cluster, unknown := version.NewSemver(s.Kubernetes.Version)
 	for i, p := range s.Workers {
 		path := at("workers").Index(i).Child("kubernetesVersion")
-		pool, err := version.ParseSemantic(p.KubernetesVersion)
+		pool, err := version.NewSemver(p.KubernetesVersion)
 		switch {
 		case p.KubernetesVersion == "":
 		case err != nil || !regexp.MustCompile(versionPattern).MatchString(p.KubernetesVersion):
@@ -45,7 +45,7 @@ func (v *validator) checkPoolVersions() {
 		case cluster.LessThan(pool):
 			v.add(path, fmt.Sprintf("%s is newer than spec.kubernetes.version, %s", p.KubernetesVersion, s.Kubernetes.Version),
 				remedy.Do("to upgrade only this pool, raise spec.kubernetes.version and set kubernetesVersion on the other pools"))
-		case pool.Major() != cluster.Major() || pool.Minor()+NodeSkew < cluster.Minor():
+		case pool.Segments()[0] != cluster.Segments()[0] || pool.Segments()[1]+NodeSkew < cluster.Segments()[1]:
 			v.add(path, fmt.Sprintf("%s is more than %d minor versions behind spec.kubernetes.version, %s", p.KubernetesVersion, NodeSkew, s.Kubernetes.Version),
 				remedy.Do("upgrade the pool first"))
 		case pool.LessThan(cluster) && s.Bundle != nil && s.Bundle.Digest != "":

@@ -11,6 +11,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/model/cluster"
+	"clusterctl/phases/model/upgrade"
 	"clusterctl/phases/pipeline/run"
 	"clusterctl/phases/workflows/etcdsnapshot"
 	"clusterctl/provision/remedy"
@@ -59,7 +60,7 @@ func refuseUpgrade(r *run.Run) error {
 		return nil
 	}
 	c, emulate := r.Model(), ""
-	if slices.ContainsFunc(c.RunningPools(c.Running.Of("kube-apiserver")), func(p spec.WorkerPool) bool { return p.KubernetesVersion != "" }) && c.Emulating.None() {
+	if changes := r.Path.Changes; len(changes) > 0 && !slices.ContainsFunc(changes, func(c upgrade.Change) bool { return !cluster.FollowsPool(c.Component) }) {
 		emulate = " and each pool's kubernetesVersion to the version that it runs,"
 	}
 	if !c.Emulating.None() {
