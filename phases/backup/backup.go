@@ -62,7 +62,7 @@ func take(ctx context.Context, e *access.Clients, dir *state.Dir, prefix string,
 		if path != "" {
 			return path, err
 		}
-		errs = append(errs, access.At(name, err))
+		errs = append(errs, host.At(name, err))
 		if ctx.Err() != nil {
 			break
 		}

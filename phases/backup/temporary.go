@@ -11,6 +11,7 @@ import (
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/model/access"
 	"clusterctl/provision/event"
+	"clusterctl/provision/host"
 )
 
 // TakeTemporary writes a verified snapshot to f without recording a backup. It first calls fits with the database size.
@@ -27,7 +28,7 @@ func TakeTemporary(ctx context.Context, e *access.Clients, f *os.File, fits func
 		if err == nil {
 			return nil
 		}
-		errs = append(errs, access.At(name, err))
+		errs = append(errs, host.At(name, err))
 	}
 	return fmt.Errorf("cannot take an etcd snapshot: %w", cmp.Or(errors.Join(errs...), errors.New("no etcd host is reachable")))
 }

@@ -13,6 +13,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/model/access"
+	"clusterctl/provision/host"
 )
 
 // Version returns the Kubernetes version that a backup's data belongs to, or nil if that is unknown.
@@ -62,7 +63,7 @@ func MarkUpgrade(ctx context.Context, e *access.Clients) error {
 		if err == nil {
 			return nil
 		}
-		errs = append(errs, access.At(name, err))
+		errs = append(errs, host.At(name, err))
 	}
 	return fmt.Errorf("cannot record the upgrade in etcd: %w", errors.Join(errs...))
 }

@@ -9,7 +9,6 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/health"
-	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/host"
@@ -102,7 +101,7 @@ func (p *procedure) test(ctx context.Context) error {
 		p.Progress.Unchecked = false
 	}
 	if p.Reboot != nil && !p.Resumed {
-		if err := p.report(Reboot, func() error { return access.At(p.Host.Name, p.reboot(ctx)) }); err != nil {
+		if err := p.report(Reboot, func() error { return host.At(p.Host.Name, p.reboot(ctx)) }); err != nil {
 			return err
 		}
 	}

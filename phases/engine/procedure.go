@@ -12,7 +12,6 @@ import (
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine/disruption"
-	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision/event"
@@ -193,7 +192,7 @@ func (p *procedure) drain(ctx context.Context) error {
 			if len(p.Steps) > 0 && p.Reboot == nil {
 				others = `"skip" (skips the node) or "delete" (deletes the pods)`
 			}
-			err = access.At(name, fmt.Errorf("cannot drain the node: %w", p.blame(ctx, remedied(err, string(o.Stuck), others))))
+			err = host.At(name, fmt.Errorf("cannot drain the node: %w", p.blame(ctx, remedied(err, string(o.Stuck), others))))
 			if o.Stuck == drain.Skip && p.SkipHost(name, err) {
 				return nil
 			}
@@ -258,14 +257,14 @@ func (p *procedure) apply(ctx context.Context) error {
 	if err := p.applySteps(ctx, p.Host.Name, steps, never); err != nil || p.Run == nil {
 		return err
 	}
-	return p.report(Run, func() error { return access.At(p.Host.Name, p.Run(ctx)) })
+	return p.report(Run, func() error { return host.At(p.Host.Name, p.Run(ctx)) })
 }
 
 func (p *procedure) uncordon(ctx context.Context) error {
 	if !p.Uncordon {
 		return nil
 	}
-	return p.report(Uncordon, func() error { return access.At(p.Host.Name, p.blame(ctx, kube.Uncordon(ctx, p.Kube, p.Host.Name))) })
+	return p.report(Uncordon, func() error { return host.At(p.Host.Name, p.blame(ctx, kube.Uncordon(ctx, p.Kube, p.Host.Name))) })
 }
 
 // report runs an action between its events, and writes its result to the journal.

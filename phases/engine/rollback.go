@@ -9,7 +9,6 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
@@ -76,7 +75,7 @@ func (p *procedure) onHost(do func(host.Host) error) error {
 	if err != nil {
 		return err
 	}
-	return access.At(p.Host.Name, do(h))
+	return host.At(p.Host.Name, do(h))
 }
 
 func (p *procedure) timer() time.Duration {

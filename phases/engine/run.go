@@ -10,7 +10,6 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/engine/apply"
-	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/plan"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
@@ -276,7 +275,7 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 		if err = e.vacate(ctx, h, v, phase, to); err == nil {
 			done(steps[0])
 		}
-		return access.At(name, err)
+		return host.At(name, err)
 	}
 	for len(steps) > 0 {
 		n := 1
@@ -292,7 +291,7 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 			err = apply.Host(ctx, e.transfers.On(h), steps[:n], done)
 		}
 		if err != nil {
-			return access.At(name, err)
+			return host.At(name, err)
 		}
 		steps = steps[n:]
 	}

@@ -15,7 +15,6 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/components/resource/diff"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/access"
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/observe"
 	"clusterctl/phases/model/plan"
@@ -53,7 +52,7 @@ func hostSettings(ctx context.Context, in Input) ([]finding.Finding, error) {
 		}
 		said, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", hostSettingsScript, "check-settings"}, Stdin: strings.NewReader(s.request()), Root: true})
 		if err != nil {
-			return access.At(h.Name, fmt.Errorf("cannot validate the host settings: %w", err))
+			return host.At(h.Name, fmt.Errorf("cannot validate the host settings: %w", err))
 		}
 		found[i] = slices.Concat(refused, s.kernel(report), s.problems(string(said.Stdout)))
 		return nil

@@ -23,7 +23,6 @@ import (
 	"clusterctl/phases/clients/health"
 	"clusterctl/phases/clients/kube"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/model/access"
 	"clusterctl/pki"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -53,7 +52,7 @@ func pathGate(e *engine.Env) []health.Condition {
 		for _, h := range e.Cluster.Nodes() {
 			passed[h.Name] = len(faults[h.Name]) == 0
 			if err := errors.Join(faults[h.Name]...); err != nil && !e.SkipHost(h.Name, err) {
-				errs = append(errs, access.At(h.Name, err))
+				errs = append(errs, host.At(h.Name, err))
 			}
 		}
 		return errors.Join(errs...)

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/model/access"
+	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
@@ -136,7 +137,7 @@ func (m members) usage(ctx context.Context) (etcdUsage, error) {
 			status, err = m.EtcdMember(ctx, name)
 		}
 		if err != nil {
-			return usage, access.At(name, fmt.Errorf("cannot measure etcd's database, so the previous key is kept: %w", err))
+			return usage, host.At(name, fmt.Errorf("cannot measure etcd's database, so the previous key is kept: %w", err))
 		}
 		quota := cmp.Or(status.Quota, m.Cluster.Spec.EtcdQuota()) // etcd reports it since 3.6.
 		usage = etcdUsage{room: min(usage.room, quota-quota/50-status.DBSize), inUse: max(usage.inUse, status.DBSizeInUse)}

@@ -168,7 +168,7 @@ func (e *Clients) first(ctx context.Context, connect func(ctx context.Context, n
 				name := planes[begun]
 				go func() {
 					conn, err := connect(ctx, name)
-					answers <- answer{conn, At(name, err)}
+					answers <- answer{conn, host.At(name, err)}
 				}()
 				begun++
 				next.Reset(patience)

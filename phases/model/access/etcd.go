@@ -103,7 +103,7 @@ func (e *Clients) dialThrough(ctx context.Context, address string) (net.Conn, er
 		if err == nil {
 			return conn, nil
 		}
-		errs = append(errs, At(h.Name, err))
+		errs = append(errs, host.At(h.Name, err))
 	}
 	return nil, errors.Join(errs...)
 }

@@ -11,8 +11,8 @@ import (
 	"clusterctl/phases/clients/etcdapi"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/engine/gate"
-	"clusterctl/phases/model/access"
 	"clusterctl/provision/event"
+	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
@@ -136,7 +136,7 @@ func onMember(ctx context.Context, e *engine.Env, name string, do func(context.C
 	if err == nil {
 		err = do(ctx, dial, cred)
 	}
-	return access.At(name, err)
+	return host.At(name, err)
 }
 
 func leaderLast(a, b etcdapi.Health) int {
@@ -158,7 +158,7 @@ func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.S
 	}()
 	plane, _ := e.Cluster.Inventory.Get(m.Name)
 	if err := gate.EtcdCanSpare(e, plane)[0].Check(ctx); err != nil { // the others are healthy, and one of them leads
-		return 0, access.At(m.Name, fmt.Errorf("cannot start defragmenting etcd: %w", err))
+		return 0, host.At(m.Name, fmt.Errorf("cannot start defragmenting etcd: %w", err))
 	}
 	defer moveClients(ctx, e, m.Name, to)()
 	if err := onMember(ctx, e, m.Name, etcdapi.Defragment); err != nil {
@@ -168,5 +168,5 @@ func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.S
 	if err != nil {
 		err = fmt.Errorf("the etcd member was defragmented, but its status check failed: %w", err)
 	}
-	return st.DBSize, access.At(m.Name, err)
+	return st.DBSize, host.At(m.Name, err)
 }
