@@ -25,6 +25,9 @@ type sshNetwork struct {
 	*net.Dialer
 }
 
-func (o *clusterOptions) network(c *spec.Cluster) Network {
-	return cmp.Or[Network](o.streams.Network, sshNetwork{sshhost.NewFleet(o.ssh().Scaled(c.Spec.Host.Scaled)), new(net.Dialer)})
+// network takes from keys, which may be nil, the host keys that known_hosts lacks.
+func (o *clusterOptions) network(c *spec.Cluster, keys *sshhost.SharedKeys) Network {
+	options := o.ssh().Scaled(c.Spec.Host.Scaled)
+	options.SharedKeys = keys
+	return cmp.Or[Network](o.streams.Network, sshNetwork{sshhost.NewFleet(options), new(net.Dialer)})
 }

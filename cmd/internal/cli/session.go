@@ -148,14 +148,18 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	fleet := o.network(c)
+	var hostKeys *sshhost.SharedKeys
+	if c.Spec.Provider.SSH != nil { // The other providers record the keys of the machines that they create.
+		hostKeys = &sshhost.SharedKeys{Stored: dir.HostKey}
+	}
+	fleet := o.network(c, hostKeys)
 	s := &session{clusterOptions: o, Session: workflow.Session{
 		Spec: c, State: dir, Login: o.near(c, openAsSpecified(c, dir, fleet.Open)), LastDrop: fleet.LastDrop, Operator: o, Notice: o.notice, Holder: holder(), Invocation: o.invocation,
 		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: fleet.DialContext, Getenv: os.Getenv,
 		Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel, Deadline: o.deadline.Deadline,
 		Allow: o.allow, Approval: new(workflow.Approval), DryRun: o.dryRun, Report: o.outcome.report,
-		Checkout: specCheckout{o.ctx, c},
-		Origin:   sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
+		Checkout: specCheckout{o.ctx, c}, HostKeys: hostKeys.Of,
+		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
 	if o.outcome.session = s; s.Report != nil {
 		s.Deadline.Pause = &s.Report.Pause

@@ -115,7 +115,7 @@ func (r *Run) applyRunbook(ctx context.Context) (*Result, error) {
 	if err := r.saveAndPublish(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.recordLoginKey(); err != nil {
+	if err := errors.Join(r.recordLoginKey(), r.recordVerified()); err != nil {
 		return nil, err
 	}
 	if r.Recipients.Changes() {

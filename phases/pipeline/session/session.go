@@ -44,7 +44,9 @@ type Session struct {
 	Dial     check.Dial       // from this machine; if it is nil, API addresses are not probed
 	Tunnel   Tunnel           // for the checks and hooks of the spec
 	LastDrop func() time.Time // when a proxy command last ended a connection; may be nil
-	Parallel int              // the number of hosts to work on at the same time
+	// HostKeys returns the verified SSH keys of hosts, for state.Verified. It may be nil.
+	HostKeys func([]inventory.Host) map[string]string
+	Parallel int // the number of hosts to work on at the same time
 
 	Operator   Operator
 	Notice     func(host, text string) // reports a wait outside the progress display; may be nil

@@ -30,8 +30,7 @@ func (d *Dir) Borrow(sealed []byte) (release func(), err error) {
 	if err != nil {
 		return release, err
 	}
-	message, err := all.statement()
-	d.loanSigned = err == nil && d.Sealed.verifies(message, all.Signatures)
+	d.loanSigned = d.hasSigned(all)
 	if _, err := os.Lstat(d.file(sshName)); errors.Is(err, fs.ErrNotExist) && len(all.SSH) > 0 {
 		if err := d.make(); err != nil {
 			return release, err

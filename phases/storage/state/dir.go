@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"clusterctl/provision/event"
 	"clusterctl/provision/file"
@@ -62,6 +63,8 @@ type Dir struct {
 	decided map[string]string // versions of files by name, empty for one that is not there; see decide
 	opened  opened
 	signed  []*signedSet // nil until authenticate has loaded them
+
+	hostKeys atomic.Pointer[map[string]string] // see HostKey
 
 	borrowed   map[string]json.RawMessage // files by name; see Borrow
 	loan       []byte                     // the packed state that they came from

@@ -154,11 +154,16 @@ func (d *Dir) load(name string) ([]byte, string, error) {
 }
 
 func (d *Dir) writeJSON(name string, v any) error {
-	data, err := json.MarshalIndent(v, "", "  ")
+	data, err := encode(v)
 	if err != nil {
 		return fmt.Errorf("cannot encode %s: %w", name, err)
 	}
-	return d.write(name, append(data, '\n'))
+	return d.write(name, data)
+}
+
+func encode(v any) ([]byte, error) {
+	data, err := json.MarshalIndent(v, "", "  ")
+	return append(data, '\n'), err
 }
 
 // readJSON fills v; false when the file is not there.

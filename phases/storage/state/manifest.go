@@ -72,6 +72,17 @@ func (s *signedSet) isEmpty() bool {
 	return true
 }
 
+// vouchesFor reports whether the manifest lists a file as it is.
+func (s *signedSet) vouchesFor(name string) bool {
+	return s.manifest.Files != nil && s.matches(s.manifest, name)
+}
+
+// matches reports whether a manifest lists a file as it is.
+func (s *signedSet) matches(m manifest, name string) bool {
+	verbatim, exists := s.verbatim[name]
+	return slices.Contains(m.digests(name), s.digests[name]) || exists && slices.Contains(m.digests(name), verbatim)
+}
+
 // current returns the list of exactly the files that exist.
 func (s *signedSet) current() map[string][]string {
 	files := map[string][]string{}
@@ -176,12 +187,11 @@ func (d *Dir) judgeManifest(s *signedSet, m manifest) (valid manifest, problem s
 	}
 	var differences []string
 	for _, name := range slices.Sorted(maps.Keys(s.digests)) {
-		signed := m.digests(name)
-		switch verbatim, exists := s.verbatim[name]; {
-		case slices.Contains(signed, s.digests[name]), exists && slices.Contains(signed, verbatim):
+		switch {
+		case s.matches(m, name):
 		case s.digests[name] == missing:
 			differences = append(differences, name+" is missing, but the signature lists it")
-		case slices.Equal(signed, []string{missing}):
+		case slices.Equal(m.digests(name), []string{missing}):
 			differences = append(differences, name+" was added after the state was signed")
 		default:
 			differences = append(differences, name+" was changed after the state was signed")
@@ -203,6 +213,9 @@ func (d *Dir) covering(name string) (out []*signedSet) {
 // change signs a file's next digest around the function that writes or deletes it. The manifests accept both versions
 // meanwhile, so the state stays valid if the run ends at any point.
 func (d *Dir) change(name, digest string, do func() error) error {
+	if err := d.dropUnsigned(); err != nil {
+		return err
+	}
 	for _, s := range d.covering(name) {
 		if err := d.alsoAccept(s, digest, name); err != nil {
 			return err
@@ -271,6 +284,9 @@ func cannotSign(err error) error {
 
 // cosign adds this run's signatures to the files as it has read them. The state then stays valid without its other signers.
 func (d *Dir) cosign() error {
+	if err := d.dropUnsigned(); err != nil {
+		return err
+	}
 	for _, s := range d.signed {
 		if !s.isEmpty() && d.Sealed.on() {
 			if err := d.publish(s, s.current()); err != nil {
@@ -286,6 +302,7 @@ func (d *Dir) allowRemoval() error {
 	if err := d.authenticate(); err != nil {
 		return err
 	}
+	_ = d.dropUnsigned() // A damaged identity must not prevent its own removal.
 	for _, s := range d.signed {
 		if s.isEmpty() {
 			continue

@@ -123,6 +123,7 @@ func (d *Dir) Unpack(sealed []byte) error {
 	if err != nil {
 		return err
 	}
+	signed := d.hasSigned(all)
 	if err := d.authenticate(); err != nil {
 		return err
 	}
@@ -141,11 +142,22 @@ func (d *Dir) Unpack(sealed []byte) error {
 		}
 	}
 	for name, data := range all.Files {
+		if name == identityName && !signed {
+			if data, _, err = withoutVerified(data); err != nil {
+				return err
+			}
+		}
 		if err := d.write(name, data); err != nil {
 			return err
 		}
 	}
 	return d.SaveSecrets(keys) // last: with them there is a state
+}
+
+// hasSigned reports whether a recipient has signed a packed state.
+func (d *Dir) hasSigned(all packed) bool {
+	message, err := all.statement()
+	return err == nil && d.Sealed.verifies(message, all.Signatures)
 }
 
 // writeSSH follows no link that leads out of the directory of the SSH keys.

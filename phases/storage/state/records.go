@@ -56,6 +56,8 @@ type Identity struct {
 	LoginKey LoginKey `json:"loginKey,omitzero"`
 	// UsedPlans lists the IDs of the latest saved plans that were applied completely, the oldest first.
 	UsedPlans []string `json:"usedPlans,omitempty"`
+
+	Verified Verified `json:"verified,omitzero"`
 }
 
 // LoginKey has the public halves of the generated SSH login keys, as sshkey.Public returns them.
@@ -92,6 +94,10 @@ func (d *Dir) Identity() (Identity, bool, error) {
 	if !ok {
 		return Identity{}, false, err
 	}
+	if !d.hasSignedIdentity() {
+		id.Verified = Verified{}
+	}
+	d.hostKeys.Store(new(id.Verified.HostKeys))
 	id, err = d.withLeak(id)
 	return id, err == nil, err
 }

@@ -280,6 +280,9 @@ func (h *Host) login(ctx context.Context, creds *credentials, patience time.Dura
 		}
 		return nil, h.handshakeError(err, check, creds)
 	}
+	if !h.ssh.Insecure {
+		h.o.SharedKeys.accept(h.addr, check.key)
+	}
 	return ssh.NewClient(c, channels, requests), nil
 }
 

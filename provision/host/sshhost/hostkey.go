@@ -33,6 +33,7 @@ type HostKeyError struct {
 	Proxied    bool     // the way includes a proxy command
 	Shown      string   // type and fingerprint
 	Known      []string // type, fingerprint and file:line of each known key; empty: unknown host
+	Shared     bool     // Known is from Options.SharedKeys, which an entry in File overrides
 	File       string   // the known_hosts file to change
 }
 
@@ -45,7 +46,7 @@ func (e *HostKeyError) Error() string {
 
 func (e *HostKeyError) remedy() remedy.Steps {
 	name := knownhosts.Normalize(e.Addr)
-	if len(e.Known) > 0 {
+	if len(e.Known) > 0 && !e.Shared {
 		return remedy.Do("if the machine was recreated, run").Run("ssh-keygen", "-R", name, "-f", e.File).Then("otherwise this may be a man-in-the-middle attack")
 	}
 	at, port, _ := net.SplitHostPort(e.Addr) // made by JoinHostPort
@@ -59,6 +60,7 @@ func (e *HostKeyError) remedy() remedy.Steps {
 type hostKeyCheck struct {
 	callback   ssh.HostKeyCallback
 	algorithms []string
+	key        ssh.PublicKey // that the server presented
 	passed     bool
 	err        error
 }
@@ -95,17 +97,36 @@ func (h *Host) hostKeyCheck(remote net.Addr) (*hostKeyCheck, error) {
 	if len(db.HostKeyAlgorithms(name)) == 0 {
 		portless = net.JoinHostPort(bare, "22")
 	}
+	var shared ssh.PublicKey
+	if len(db.HostKeyAlgorithms(name)) == 0 {
+		shared = h.o.SharedKeys.lookUp(h.addr)
+	}
+	if shared != nil {
+		c.algorithms = withFirst(algorithmsOf(shared), c.algorithms)
+	}
 	c.algorithms = withFirst(db.HostKeyAlgorithms(portless), c.algorithms)
 	check := db.HostKeyCallback()
 	c.callback = func(_ string, remote net.Addr, key ssh.PublicKey) error {
 		if err := check(name, remote, key); err != nil && check(portless, remote, key) != nil {
-			c.err = h.hostKeyError(err, key)
-			return c.err
+			c.err = h.unlessShared(h.hostKeyError(err, key), shared, key)
 		}
-		c.passed = true
-		return nil
+		c.key, c.passed = key, c.err == nil
+		return c.err
 	}
 	return c, nil
+}
+
+// unlessShared compares a key with the shared one, which may be nil, if err only says that known_hosts lacks the host.
+func (h *Host) unlessShared(err error, shared, key ssh.PublicKey) error {
+	unknown, ok := errors.AsType[*HostKeyError](err)
+	if !ok || len(unknown.Known) > 0 || shared == nil {
+		return err
+	}
+	if sameKey(shared, key) {
+		return nil
+	}
+	unknown.Known, unknown.Shared = []string{describe(shared) + " (in the cluster state)"}, true
+	return unknown
 }
 
 func withFirst(first, rest []string) []string {

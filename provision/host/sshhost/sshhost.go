@@ -38,6 +38,8 @@ type Options struct {
 	Notice func(host, text string)
 	// ReadFile reads keys, certificates and known hosts. nil: os.ReadFile.
 	ReadFile func(path string) ([]byte, error)
+	// SharedKeys supplies the host keys that known_hosts lacks, and collects the verified ones. It may be nil.
+	SharedKeys *SharedKeys
 	// AgentSocket is where the SSH agent listens, usually $SSH_AUTH_SOCK. Empty: no agent.
 	AgentSocket string
 	// Home is what ~ stands for and where .ssh is. Empty: the user's home directory.
@@ -106,6 +108,8 @@ func (o Options) expand(path string) string {
 	return path
 }
 
+const defaultPort = 22
+
 // Host is one machine reached over SSH.
 type Host struct {
 	name     string
@@ -145,7 +149,7 @@ func newHost(name string, s inventory.SSH, o Options, keys *keyring) *Host {
 	if s.Proxy != nil { // A cloud's CLI can take many seconds to open its tunnel.
 		o.DialTimeout = o.ConnectTimeout
 	}
-	s.Port = cmp.Or(s.Port, 22)
+	s.Port = cmp.Or(s.Port, defaultPort)
 	s.User = cmp.Or(s.User, "root")
 	return &Host{
 		name:  name,
