@@ -72,6 +72,16 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	return slices.Concat(reads, others, unit), err
 }
 
+// HostSecrets returns the autoscaler's password for vSphere, if the spec has one.
+func HostSecrets(s *spec.Cluster) []components.HostSecret {
+	v := s.Spec.Provider.VSphere
+	if v == nil || v.AutoscalerCredentials == nil || !s.Autoscales() {
+		return nil
+	}
+	return []components.HostSecret{{Field: "spec.provider.vsphere.autoscalerCredentials", From: v.AutoscalerCredentials.Password(),
+		Path: passwordPath, On: components.OnControlPlanes, Without: "start and stop standby hosts"}}
+}
+
 // powerToken returns the password for the power service of the local provider. It changes with the service account key.
 func powerToken(s *pki.Secrets) string {
 	mac := hmac.New(sha256.New, s.ServiceAccount().KeyPEM.Reveal())

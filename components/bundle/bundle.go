@@ -26,7 +26,8 @@ type Bundle struct {
 	digest string
 	remote bool
 
-	publisher string // of a described bundle
+	publisher string    // of a described bundle
+	supplier  *supplier // see WithCopies; may be nil
 }
 
 // NotBuiltError says that the store has no such bundle; its text says how to
@@ -145,6 +146,9 @@ func (b *Bundle) BuildCommand() remedy.Command {
 
 // Open gives an artifact's bytes.
 func (b *Bundle) Open(a Artifact) (io.ReadCloser, error) {
+	if err := b.Fetch(a); err != nil {
+		return nil, err
+	}
 	f, err := os.Open(b.Path(a))
 	if err != nil {
 		return nil, remedy.With(fmt.Errorf("cannot open artifact %s: %w", a.Name, err), remedy.Do("build the bundle again").Run(b.BuildCommand()...))

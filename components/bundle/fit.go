@@ -33,6 +33,9 @@ func (s store) fits(a Artifact, goos, goarch string) error {
 // Check returns why an artifact cannot be sent to hosts: its blob is missing, damaged, or for another machine.
 // One that was found right is read again only after its file has changed, so asking again costs nothing.
 func (b *Bundle) Check(a Artifact) error {
+	if err := b.Fetch(a); err != nil {
+		return err
+	}
 	mark, old, err := b.mark(a)
 	if err != nil {
 		return fmt.Errorf("the bundle's copy of %s is unusable: %w", a.Name, err)

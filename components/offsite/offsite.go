@@ -54,7 +54,10 @@ func Upload(n components.Node, dir string) (files []resource.Resource, command s
 		return nil, "", err
 	}
 	file, err := Config(n, dir, n.Secrets.Turns())
-	files, command = []resource.Resource{binary, file}, binary.Path+" --config="+ConfigPath
+	files, command = []resource.Resource{binary}, binary.Path+" --config="+ConfigPath
+	if upload.SecretAccessKeyPath == "" || n.Texts.File(upload.SecretAccessKeyPath) != nil { // Otherwise, the host keeps its configuration.
+		files = append(files, file)
+	}
 	if bucket.CAPath != "" { // The uploader of every bundle adds this file to the system's CAs.
 		files, command = append(files, components.Public(n.Host.Name, caPath, n.Texts.File(bucket.CAPath))), "SSL_CERT_FILE="+caPath+" "+command
 	}

@@ -49,14 +49,14 @@ const (
 func All() []Component {
 	return []Component{
 		{
-			Name: cloudcontroller.AWSName, RunsOn: controlPlane,
+			Name: cloudcontroller.AWSName, RunsOn: components.OnControlPlanes,
 			Enabled: func(s *spec.Cluster) bool { return s.Spec.Provider.OwnCloudController() },
 			Unit:    cloudcontroller.AWS{}, Stage: WithControllers, HealthPort: components.CloudControllerPort,
 			Certificates: func(h inventory.Host) []pki.Request { return pki.CloudControllerTable(h, cloudcontroller.AWSName) },
 			Absent:       cloudcontroller.AWSAbsent,
 		},
 		{
-			Name: vip.Name, RunsOn: controlPlane,
+			Name: vip.Name, RunsOn: components.OnControlPlanes,
 			Enabled: func(s *spec.Cluster) bool { return s.VirtualIP().IsValid() },
 			Unit:    vip.Component{}, Stage: AfterNodes,
 			Certificates: func(h inventory.Host) []pki.Request { return []pki.Request{vip.Certificate(h)} },
@@ -68,15 +68,11 @@ func All() []Component {
 			Absent:  offsite.Absent,
 		},
 		{
-			Name: scaling.Name, RunsOn: controlPlane, Enabled: (*spec.Cluster).Autoscales,
+			Name: scaling.Name, RunsOn: components.OnControlPlanes, Enabled: (*spec.Cluster).Autoscales,
 			Unit: autoscaler.Component{}, Stage: AfterNodes,
 			Certificates: autoscaler.Certificates, Objects: autoscaler.Objects, Absent: autoscaler.Absent,
 		},
 	}
-}
-
-func controlPlane(_ inventory.Inventory, h inventory.Host) bool {
-	return h.Role == inventory.ControlPlane
 }
 
 // Enabled returns the components that a spec turns on.

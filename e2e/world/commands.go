@@ -70,7 +70,7 @@ func (c *command) readers() map[string]func() {
 	}
 	return map[string]func(){
 		"true": nothing, "busy": nothing, "upload-state": c.uploadState, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing, "route": nothing, "packed-keys": nothing,
-		"probe": c.probe, "profile": c.profile, "starts": c.starts, "vitals": c.vitals, "certificates": c.certificates, "backups": c.listBackups,
+		"probe": c.probe, "profile": c.profile, "starts": c.starts, "vitals": c.vitals, "certificates": c.certificates, "backups": c.listBackups, "artifacts": c.listArtifacts,
 		"cat":          func() { each(c.args, "%s") },
 		"authorities":  func() { each(c.args[:1], "%s") },
 		"offsite":      func() { each(c.args, "%s") },
@@ -134,6 +134,16 @@ func (c *command) checksums(names []string) {
 	for _, name := range names {
 		if f := c.files[name]; f != nil && f.kind == "f" {
 			c.printf("%s  %s", checksum(c.read(name)), name)
+		}
+	}
+}
+
+func (c *command) listArtifacts() {
+	for _, dir := range c.args {
+		for _, name := range c.below(dir) {
+			if c.files[name].kind == "f" {
+				c.printf("%d %s", len(c.read(name)), name)
+			}
 		}
 	}
 }

@@ -151,7 +151,7 @@ func (s *session) pendingBundle(ctx context.Context, store, arch string) (*pendi
 	if err != nil {
 		return nil, err
 	}
-	b, missing := s.orPublished(s.localBundle, false)(r.Kubernetes, arch)
+	b, missing := s.orFromCluster(s.orPublished(s.localBundle, false))(r.Kubernetes, arch)
 	if _, absent := errors.AsType[*bundle.NotBuiltError](missing); missing != nil && !absent {
 		return nil, missing
 	}

@@ -87,32 +87,12 @@ func (e *fetchError) Error() string      { return e.cause.Error() }
 func (e *fetchError) Unwrap() error      { return e.cause }
 func (e *fetchError) As(target any) bool { return errors.As(e.missing, target) }
 
-// allowRecordedBundle lets a command that installs nothing compare hosts with the digests in the registry's manifest,
-// or else in the state, if this machine lacks the bundle.
-func (s *session) allowRecordedBundle() {
-	open := s.orPublished(s.bundlesOf(s.Spec, transport.Describe), false)
-	s.useBundles(func(kubernetes, arch string) (*bundle.Bundle, error) {
-		b, err := open(kubernetes, arch)
-		missing, ok := errors.AsType[*bundle.NotBuiltError](err)
-		if !ok {
-			return b, err
-		}
-		id, _, unreadable := s.State.Identity()
-		m, ok := cluster.RecordedManifest(id, kubernetes, arch)
-		if !ok || s.Spec.Spec.Bundle != nil { // a failed download or signature check must not be hidden
-			return nil, errors.Join(err, unreadable)
-		}
-		s.notice("", fmt.Sprintf("no local Kubernetes %s bundle for %s was found; comparing the hosts' binaries with the checksums saved in the cluster state", kubernetes, arch))
-		return bundle.Describe(missing.Dir, m), nil
-	})
-}
-
 // allowUnbuiltBundle lets plan check the hosts of a new cluster before its bundle is built.
 func (s *session) allowUnbuiltBundle() {
 	open := s.Bundles.Source
 	s.useBundles(func(kubernetes, arch string) (*bundle.Bundle, error) {
 		b, err := open(kubernetes, arch)
-		if !errors.As(err, new(*bundle.NotBuiltError)) || s.Spec.Spec.Bundle != nil {
+		if !s.lacksBundle(err) {
 			return b, err
 		}
 		if _, exists, unreadable := s.State.Identity(); exists || unreadable != nil {
@@ -120,27 +100,6 @@ func (s *session) allowUnbuiltBundle() {
 		}
 		s.notice("", fmt.Sprintf("the Kubernetes %s bundle for %s is not built yet, so this plan does not check its contents; \"up\" offers to build it", kubernetes, arch))
 		return run.PinnedBundle(kubernetes, arch)
-	})
-}
-
-// fallBackToRecordedBundle lets an emergency command continue with the checksums in the state if it cannot get the bundle.
-// The check of the bundle still refuses a plan that would install a binary which this machine lacks.
-func (s *session) fallBackToRecordedBundle() {
-	open := s.Bundles.Source
-	s.useBundles(func(kubernetes, arch string) (*bundle.Bundle, error) {
-		b, why := open(kubernetes, arch)
-		if why == nil {
-			return b, nil
-		}
-		id, _, unreadable := s.State.Identity()
-		dir, err := bundleDir(s.bundleDir)
-		m, recorded := cluster.RecordedManifest(id, kubernetes, arch)
-		if !recorded || unreadable != nil || err != nil {
-			return nil, why
-		}
-		s.notice("", "continuing with the binaries that the hosts have: "+remedy.Explain(why).Merge().Cause)
-		record, _ := installedBundle(id, kubernetes, arch)
-		return bundle.DescribePublished(dir, m, record.Publisher), nil
 	})
 }
 

@@ -31,14 +31,14 @@ func (s *session) nativeBundle() (*bundle.Bundle, error) {
 
 // kubectlPath returns the bundle's kubectl, or the one on PATH if this machine has no bundle that it can run.
 func (s *session) kubectlPath() (string, error) {
+	path, notFound := exec.LookPath("kubectl")
 	b, err := s.nativeBundle()
-	if err == nil {
+	if err == nil && (b.Digest() != "" || notFound != nil) { // An installed kubectl saves a download from the cluster.
 		if a, ok := b.Artifact("kubernetes"); ok {
-			return b.Path(a), nil
+			return b.Path(a), b.Fetch(a)
 		}
 		err = remedy.With(fmt.Errorf("the bundle for %s has no kubectl", b.Kubernetes), remedy.Do("build the bundle again").Run(b.BuildCommand()...))
 	}
-	path, notFound := exec.LookPath("kubectl")
 	if notFound != nil {
 		return "", noKubectl(err, runtime.GOOS)
 	}

@@ -164,7 +164,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	if o.outcome.session = s; s.Report != nil {
 		s.Deadline.Pause = &s.Report.Pause
 	}
-	s.useBundles(s.orPublished(o.bundlesOf(c, o.download(c.Spec.Bundle)), true))
+	s.useBundles(s.orFromCluster(s.orPublished(o.bundlesOf(c, o.download(c.Spec.Bundle)), true)))
 	return s, s.chooseProvider()
 }
 

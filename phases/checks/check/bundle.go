@@ -173,6 +173,9 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := fetchPrograms(vectors, b); err != nil {
+		return argumentsUnfetched(err), nil
+	}
 	held := heldVectors(in)
 	return nil, arguments.Check(ctx, slices.Concat(vectors, held, gates(held)))
 }

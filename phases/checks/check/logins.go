@@ -116,7 +116,7 @@ func loginServices(c *cluster.Model) []loginService {
 		}
 		out = append(out, loginService{"the authentication webhook", w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
-				config, err := c.Texts.WebhookConfig(w.ConfigPath, w.CAPath)
+				config, err := c.TextsOf(h.Name()).WebhookConfig(w.ConfigPath, w.CAPath)
 				if err != nil {
 					return err
 				}
@@ -131,7 +131,7 @@ func loginServices(c *cluster.Model) []loginService {
 		}
 		out = append(out, loginService{"the authorization webhook " + w.Name, w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
-				config, err := c.Texts.WebhookConfig(w.ConfigPath, w.CAPath)
+				config, err := c.TextsOf(h.Name()).WebhookConfig(w.ConfigPath, w.CAPath)
 				if err != nil {
 					return err
 				}

@@ -46,6 +46,9 @@ func startedArguments(ctx context.Context, in Input) ([]finding.Finding, error) 
 	if len(vectors) > 0 && slices.ContainsFunc(in.Bundles, (*bundle.Bundle).Remote) {
 		return argumentsUnchecked(in), nil
 	}
+	if err := fetchPrograms(vectors, in.Bundles...); err != nil {
+		return argumentsUnfetched(err), nil
+	}
 	for i, v := range vectors { // The other arguments hold addresses, which new cloud hosts do not have yet.
 		emulation := slices.DeleteFunc(slices.Clone(v.Args), func(a string) bool { return !strings.HasPrefix(a, "--emulated-version=") })
 		if v.Args != nil { // Gates of a configuration file are no arguments.
@@ -65,4 +68,20 @@ func startedArguments(ctx context.Context, in Input) ([]finding.Finding, error) 
 		out = append(out, finding.Finding{Check: "arguments", Severity: finding.SeverityError, Message: reason, Remedy: remedy.Do("correct or remove the argument")})
 	}
 	return out, nil
+}
+
+// fetchPrograms gets the binaries of the vectors from the cluster, if this machine lacks their bundle.
+func fetchPrograms(vectors []arguments.Vector, bundles ...*bundle.Bundle) (err error) {
+	for _, b := range bundles {
+		for _, a := range b.Artifacts() {
+			if slices.ContainsFunc(vectors, func(v arguments.Vector) bool { return v.Program == b.Path(a) }) {
+				err = errors.Join(err, b.Fetch(a))
+			}
+		}
+	}
+	return err
+}
+
+func argumentsUnfetched(err error) []finding.Finding {
+	return []finding.Finding{{Check: "arguments", Severity: finding.SeverityWarning, Message: "the spec's component arguments were not checked: " + err.Error()}}
 }

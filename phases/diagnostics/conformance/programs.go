@@ -32,6 +32,9 @@ func (p Programs) Link(b *bundle.Bundle) error {
 		if !ok {
 			return remedy.With(fmt.Errorf("the bundle for %s does not include %s", b.Kubernetes, name), remedy.Do("rebuild the bundle with the conformance tests").Run(b.BuildCommand()...).Args("--with", release.Conformance))
 		}
+		if err := b.Fetch(a); err != nil {
+			return err
+		}
 		blob, err := filepath.Abs(b.Path(a))
 		if err != nil {
 			return err

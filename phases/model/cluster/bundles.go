@@ -74,6 +74,13 @@ func (c *Model) BundleRecords() []state.BundleRecord {
 // RecordedManifest returns the manifest of a bundle that the state records as applied.
 func RecordedManifest(id state.Identity, kubernetes, arch string) (bundle.Manifest, bool) {
 	m := bundle.Manifest{Schema: bundle.Schema, Kubernetes: kubernetes, OS: "linux", Arch: arch}
+	links := map[string][]string{}
+	r, _ := release.Nearest(kubernetes) // No record has an invalid version.
+	for _, c := range r.Components {
+		for _, a := range c.Artifacts {
+			links[a.Name] = a.Links
+		}
+	}
 	for _, record := range id.Bundles {
 		if record.Kubernetes != kubernetes || record.Arch != arch {
 			continue
@@ -84,7 +91,7 @@ func RecordedManifest(id state.Identity, kubernetes, arch string) (bundle.Manife
 				kind = release.Image
 			}
 			m.Artifacts = append(m.Artifacts, bundle.Artifact{Name: name, Kind: kind, Version: a.Version, SHA256: a.SHA256, Size: a.Size,
-				Reference: a.Reference, ImageDigest: a.ImageDigest})
+				Links: links[name], Reference: a.Reference, ImageDigest: a.ImageDigest})
 		}
 		return m, true
 	}

@@ -80,7 +80,7 @@ func (c *Model) Node(h inventory.Host) components.Node {
 	n := components.Node{
 		Spec: c.Spec, Inventory: c.Inventory, Host: h, Facts: facts, Release: c.Release,
 		Secrets: c.Secrets, Identity: c.Identity, Binaries: c.Programs.For(facts.Arch), EtcdStart: c.etcdStart(h), Emulated: c.Release.Emulated(),
-		Texts: c.Texts, Format: c.Format, Reversible: c.Reversible(),
+		Texts: c.TextsOf(h.Name), Format: c.Format, Reversible: c.Reversible(),
 	}
 	n.Leaving = c.leavingHosts()
 	return n

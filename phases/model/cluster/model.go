@@ -35,6 +35,8 @@ type Desired struct {
 	Texts        components.Texts    // files and passwords that the spec references
 	Restore      *Restore            // the backup that replaces etcd's data; may be nil
 
+	MissingSecrets []components.HostSecret // those that Texts lacks, and each host keeps
+
 	Recorded
 }
 
@@ -118,6 +120,8 @@ type Model struct {
 	Remnants []resource.Resource // removes optional components that are no longer in the spec
 	// EtcdBalancerRemnants is the part of UnusedEtcdBalancers that hosts still have.
 	EtcdBalancerRemnants []resource.Resource
+
+	keptSecrets map[string]components.Texts // see TextsOf
 
 	made *made // see Remembering
 }

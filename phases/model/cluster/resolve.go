@@ -42,7 +42,7 @@ func Provisional(desired Desired, snapshot Snapshot, request Request) (*Model, e
 
 // fromReports returns a model with everything that follows from the state and from single hosts.
 func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
-	c := &Model{Desired: desired, Request: request, Hosts: map[string]HostStatus{}, Running: Versions{}, Emulating: Versions{}}
+	c := &Model{Desired: desired, Request: request, Hosts: map[string]HostStatus{}, Running: Versions{}, Emulating: Versions{}, keptSecrets: snapshot.KeptSecrets}
 	if b := snapshot.Bundles; b != nil {
 		c.Programs, c.Release.Former, c.FormerPrograms, c.Held = b.Programs, b.Former, b.FormerPrograms, b.Held
 	}

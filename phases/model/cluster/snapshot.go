@@ -26,6 +26,8 @@ type Snapshot struct {
 	Scaling *scaling.Record           // nil if it is unknown, or the cluster has no autoscaler
 	Bundles *Bundles                  // nil if the desired state has all binaries that the hosts need
 
+	KeptSecrets map[string]components.Texts // each host's values of Desired.MissingSecrets
+
 	// SeenBy names, for a host in Errors, another host that can connect to it. Down lists those that answer neither this
 	// machine nor the other hosts. The state of any other host in Errors is unknown.
 	SeenBy map[string]string

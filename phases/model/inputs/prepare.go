@@ -181,6 +181,10 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		addons = append(addons, own...)
 	}
 	var texts components.Texts
+	var missing []components.HostSecret
+	if found || src.Salvage != nil { // The hosts of a new cluster have nothing to keep.
+		missing = missingSecrets(src.Spec, src.Placeholders)
+	}
 	if src.Bundle != nil || src.Import != nil {
 		roles, err := addon.Access(src.Spec, addons)
 		if err != nil {
@@ -189,7 +193,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		if !src.Request.KeepsAddons { // The roles may need namespaces of the add-ons.
 			addons = append(addons, roles...)
 		}
-		if texts, err = textsOf(src.Spec, src.Getenv, src.Keep, src.Placeholders); err != nil {
+		if texts, err = textsOf(src.Spec, src.Getenv, src.Keep, src.Placeholders, missing...); err != nil {
 			return Prepared{}, err
 		}
 		if err := addon.SetCredentials(addons, src.Spec, texts); err != nil {
@@ -205,7 +209,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	}
 	c, err := cluster.Provisional(cluster.Desired{
 		Spec: src.Spec, Inventory: src.Inventory, Release: rel, Secrets: secrets, Identity: cluster.EtcdIdentity(id),
-		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format,
+		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, MissingSecrets: missing, Format: id.Format,
 		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned, Leaked: id.Leaked, Applied: id.Bundles},
 	}, cluster.Snapshot{Bundles: src.Bundles}, src.Request)
 	return Prepared{Cluster: c, Fresh: !found, Creates: !found && src.Import == nil, Issued: issued, Turns: turns, identity: id, outdated: outdated}, err

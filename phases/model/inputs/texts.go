@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"k8s.io/client-go/tools/clientcmd"
@@ -17,8 +18,8 @@ import (
 )
 
 // textsOf reads what a spec needs and does not hold. A missing one is an error that names the field; passwords are none
-// where hosts may keep what they have.
-func textsOf(s *spec.Cluster, getenv func(string) string, keep bool, placeholders components.Texts) (components.Texts, error) {
+// where hosts may keep what they have. It skips the missing secrets.
+func textsOf(s *spec.Cluster, getenv func(string) string, keep bool, placeholders components.Texts, missing ...components.HostSecret) (components.Texts, error) {
 	if u := s.Spec.Etcd.BackupUpload; u != nil && u.AccessKeyID != "" && u.AccessKeyID == getenv("AWS_ACCESS_KEY_ID") {
 		return nil, remedy.With(remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts",
 			s.Origin("spec.etcd.backupUpload.accessKeyID")), remedy.Do("create a separate key for uploads"))
@@ -26,6 +27,9 @@ func textsOf(s *spec.Cluster, getenv func(string) string, keep bool, placeholder
 	out := components.Texts{}
 	for e, field := range s.NeededTexts() {
 		if keep && e.Variable != "" && getenv(e.Variable) == "" {
+			continue
+		}
+		if slices.ContainsFunc(missing, func(secret components.HostSecret) bool { return secret.Field == field.String() }) {
 			continue
 		}
 		if text, replaced := placeholders[e]; replaced {

@@ -17,16 +17,20 @@ import (
 
 // observeHosts probes the hosts, and returns the wanted resources that only the API knows. It probes them a second time
 // if they need binaries of another architecture or of an emulated release, if SELinux changes the add-ons, if the
-// hosts correct an unset field, or if a fact depends on the desired content of a file, which is only known after the first probe.
+// hosts correct an unset field or keep a secret, or if a fact depends on the desired content of a file, which is only known after the first probe.
 func (s *survey) observeHosts(ctx context.Context) ([]resource.Resource, error) {
 	schedulable := s.Cluster.Spec.PlanesSchedulable()
 	objects, err := s.probe(ctx)
 	if err != nil {
 		return nil, err
 	}
+	keeps, err := s.readKeptSecrets(ctx)
+	if err != nil {
+		return nil, err
+	}
 	bundles, changed, err := s.loadBundles()
 	s.snapshot.Bundles = &bundles
-	if err != nil || !changed && !s.Cluster.ConfinesPods() && !s.comparedContent && schedulable == s.Cluster.Spec.PlanesSchedulable() {
+	if err != nil || !changed && !keeps && !s.Cluster.ConfinesPods() && !s.comparedContent && schedulable == s.Cluster.Spec.PlanesSchedulable() {
 		return objects, err
 	}
 	if err := s.updateModel(); err != nil {

@@ -118,6 +118,9 @@ func (r *Run) applyRunbook(ctx context.Context) (*Result, error) {
 	if err := errors.Join(r.recordLoginKey(), r.recordVerified()); err != nil {
 		return nil, err
 	}
+	if r.Intent.Primary && len(r.Path.Stops) > 0 { // Another operator may have to finish the upgrade.
+		r.ShareBundles()
+	}
 	if r.Recipients.Changes() {
 		r.Lock.Record("state", "", r.Recipients.Describe(), state.Done)
 	}

@@ -151,7 +151,7 @@ func (r *Run) evaluate(ctx context.Context, seen cluster.Snapshot, checks Checks
 	r.noteUnfinished()
 	found, err := checks(ctx, r.Intent.operation(), r.checkInput())
 	r.Refusals = nil
-	for _, f := range append(unfinished, found...) {
+	for _, f := range slices.Concat(unfinished, r.checkMissingSecrets(), found) {
 		if f.IsRefusal() {
 			r.Refusals = append(r.Refusals, f)
 		} else {

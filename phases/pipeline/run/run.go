@@ -75,6 +75,7 @@ type Run struct {
 
 	lacksLoginKey    bool // this machine had no generated SSH key when the run was planned
 	replacesLoginKey bool
+	sharedBundles    bool
 }
 
 // Result is how a run has ended.

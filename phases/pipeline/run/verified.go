@@ -1,9 +1,11 @@
 package run
 
 import (
+	"fmt"
 	"slices"
 
 	"clusterctl/components/bundle"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/storage/state"
 )
 
@@ -26,4 +28,24 @@ func (r *Run) recordVerified() error {
 		}
 	}
 	return r.State.SaveVerified(verified)
+}
+
+// ShareBundles copies the verified bundles to the backup bucket, so that they survive the loss of all hosts and of this
+// machine. It tries once, and a failure is a warning. A spec with a bundle registry needs no copy.
+func (r *Run) ShareBundles() {
+	if r.sharedBundles || !r.RequiresOffSite() || len(r.State.Sealed.Recipients) == 0 || r.Spec.Spec.Bundle != nil || r.Spec.Spec.Provider.Local != nil {
+		return
+	}
+	r.sharedBundles = true
+	for _, b := range r.Bundles.Opened() {
+		if b.Digest() == "" || r.Model().Programs[b.Arch] == nil {
+			continue
+		}
+		err := backup.CopyBundle(r.Copies, b, func() {
+			r.Screen.Note("bundle", fmt.Sprintf("copying the Kubernetes %s bundle to %v", b.Kubernetes, r.Copies))
+		})
+		if err != nil {
+			r.Screen.Warn("bundle", "cannot copy the bundle to the backup bucket", err)
+		}
+	}
 }

@@ -120,6 +120,13 @@ func Ignore(findings []Finding, checks []string) []Finding {
 	return findings
 }
 
+// Readiness is the check of what this machine could not do in an emergency. The others are its codes.
+const (
+	Readiness     = "readiness"
+	MissingSecret = "missing-secret"
+	MissingBundle = "missing-bundle"
+)
+
 // SecondCluster is the check of removed hosts that have returned with the etcd data from before a restore.
 const SecondCluster = "second-cluster"
 

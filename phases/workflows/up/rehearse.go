@@ -57,7 +57,7 @@ func Rehearse(ctx context.Context, r *run.Run) (*rehearsal.Report, error) {
 
 // rehearsedVersions describes the two copies of a rehearsal, except for their snapshot.
 func rehearsedVersions(c *cluster.Model, bundles *session.Bundles, running rehearsal.Running) (current, target replica.Options, err error) {
-	target = replica.Options{Spec: c.Spec, Args: replica.SpecArgs(c.Spec), Texts: c.Texts, Host: running.Host, Format: c.Format, Emulated: c.Release.Emulated()}
+	target = replica.Options{Spec: c.Spec, Args: replica.SpecArgs(c.Spec), Texts: c.TextsOf(running.Host), Host: running.Host, Format: c.Format, Emulated: c.Release.Emulated()}
 	if target.Kubernetes, err = bundles.Open(c.Release.Kubernetes, runtime.GOARCH); err != nil {
 		return current, target, err
 	}

@@ -42,7 +42,11 @@ func complete(ctx context.Context, r *run.Run) (*run.Result, error) {
 // backUp leaves a backup away from the etcd hosts: on this machine, or in the bucket if the spec has one.
 func backUp(ctx context.Context, r *run.Run) error {
 	r.SaveAfterChanges(ctx)
-	return verifyOffSiteBackup(ctx, r)
+	if err := verifyOffSiteBackup(ctx, r); err != nil {
+		return err
+	}
+	r.ShareBundles()
+	return nil
 }
 
 // verifyOffSiteBackup puts the current keys in the backup bucket, and has a host upload a backup.

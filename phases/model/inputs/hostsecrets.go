@@ -1,0 +1,26 @@
+package inputs
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+
+	"clusterctl/components"
+	"clusterctl/components/autoscaler"
+	"clusterctl/components/containerd"
+	"clusterctl/components/kubernetes"
+	"clusterctl/components/offsite"
+	"clusterctl/provision/spec"
+)
+
+// missingSecrets returns the secrets that hosts can keep, and whose files do not exist on this machine.
+func missingSecrets(s *spec.Cluster, placeholders components.Texts) []components.HostSecret {
+	all := slices.Concat(offsite.HostSecrets(s), containerd.HostSecrets(s), kubernetes.HostSecrets(s), autoscaler.HostSecrets(s))
+	return slices.DeleteFunc(all, func(secret components.HostSecret) bool {
+		if _, replaced := placeholders[secret.From]; replaced || secret.From.Path == "" {
+			return true
+		}
+		_, err := s.ReadNamed(secret.From.Path)
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
