@@ -85,7 +85,9 @@ func (c *command) readers() map[string]func() {
 		"journalctl":   func() { c.printf("%s", c.unitNamed(strings.TrimSuffix(c.args[1], ".service")+".service").failure) },
 		"clusterctl-owner": func() {
 			if held := c.locks[c.args[0]]; held.holds() {
-				held.paused = held.paused || slices.Contains(c.args, "pause 1")
+				if slices.Contains(c.args, "pause 1") {
+					held.pause = "pause " + c.args[2] + "\n"
+				}
 				c.printf("1\n%s\n%s", held.who, held.progress)
 			}
 		},
@@ -198,7 +200,7 @@ func (c *command) echo(greeting string) error {
 type lock struct {
 	session       *Session
 	who, progress string
-	paused        bool
+	pause         string // the answer once a pause was requested
 }
 
 func (l *lock) holds() bool { return l != nil && l.session.alive.Err() == nil }
@@ -227,7 +229,7 @@ func (c *command) holdLock() error {
 				return
 			}
 			leave := c.enter()
-			held.progress, answer = lines.Text(), map[bool]string{false: "held\n", true: "pause\n"}[held.paused]
+			held.progress, answer = lines.Text(), cmp.Or(held.pause, "held\n")
 			leave()
 		}
 	})

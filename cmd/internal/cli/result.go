@@ -38,14 +38,16 @@ type outcome struct {
 // addControls gives a command that changes a cluster its preview, its deadline and the common result. It reports no
 // result if one of the flags in readOnly is set. The call follows the command's RunE.
 func (o *clusterOptions) addControls(cmd *cobra.Command, readOnly ...*bool) {
-	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the plan with the impact of the whole command, and change nothing")
-	cmd.Flags().Var(&o.deadline, "deadline", "start no further host after this `time`, such as 45m or 2030-01-31T06:00:00Z, and exit with 8 if work remains")
+	o.addControlFlags(cmd)
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if slices.ContainsFunc(readOnly, func(set *bool) bool { return *set }) {
 			return run(cmd, args)
 		}
 		o.outcome = outcome{repeat: resumeCommand(cmd, args)}
+		if o.streams.resumed != nil { // The file of --plan may be on another machine.
+			o.outcome.repeat = remedy.Clusterctl("resume", state.SpecPlaceholder)
+		}
 		for _, name := range []string{"bundle-dir", "output", "yes"} {
 			if cmd.Flags().Changed(name) {
 				o.outcome.flags = append(o.outcome.flags, "--"+name+"="+flagValue(cmd, name))
@@ -53,6 +55,11 @@ func (o *clusterOptions) addControls(cmd *cobra.Command, readOnly ...*bool) {
 		}
 		return o.reported(cmd.Context(), func() error { return run(cmd, args) })
 	}
+}
+
+func (o *clusterOptions) addControlFlags(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the plan with the impact of the whole command, and change nothing")
+	cmd.Flags().Var(&o.deadline, "deadline", "start no further host after this `time`, such as 45m or 2030-01-31T06:00:00Z, and exit with 8 if work remains")
 }
 
 // reported runs a command for one cluster. With JSON, it adds the common fields to the command's result, however it ends.

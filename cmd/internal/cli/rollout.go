@@ -17,11 +17,14 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// addRolloutFlags is for commands that disrupt nodes. It also notes how to repeat the command, for "status".
+// addRolloutFlags is for commands that disrupt nodes. It also notes how to repeat the command, for "status" and "resume".
 // See addControls for readOnly.
 func (o *clusterOptions) addRolloutFlags(cmd *cobra.Command, readOnly ...*bool) {
 	o.addSkipCheckFlag(cmd)
-	cmd.PreRun = func(cmd *cobra.Command, args []string) { o.resume = resumeCommand(cmd, args) }
+	cmd.PreRun = func(cmd *cobra.Command, args []string) {
+		o.resume = resumeCommand(cmd, args)
+		o.request = state.Request{Run: flagValue(cmd, "run"), SkipChecks: o.skipChecks, PauseAfter: flagValue(cmd, "pause-after")}
+	}
 	o.addAllowFlag(cmd)
 	o.addControls(cmd, readOnly...)
 }

@@ -120,7 +120,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 		return refuseTrustedCheckout()
 	}
 	group("Daily use:", newPlanCommand(o()), newUpCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newKubectlCommand(o()))
-	group("Lifecycle:", newUpgradeCommand(o()), newRebootCommand(o()), newReplaceCommand(o()), newAdoptCommand(o()), newPauseCommand(o()), newDownCommand(o()))
+	group("Lifecycle:", newUpgradeCommand(o()), newRebootCommand(o()), newReplaceCommand(o()), newAdoptCommand(o()), newPauseCommand(o()), newResumeCommand(o()), newDownCommand(o()))
 	group("Access and security:", newKubeconfigCommand(o()), newSSHCommand(o()), newCertsCommand(o()), newAuditCommand(o()))
 	group("Backups and state:", newEtcdCommand(o()), newStateCommand(o()), newUnlockCommand(o()))
 	group("Diagnostics:", newHistoryCommand(o()), newShowCommand(o()), newSupportBundleCommand(o()), newConformanceCommand(o()))
@@ -244,7 +244,8 @@ type Streams struct {
 
 	Network Network // nil: SSH and TCP
 
-	filter *redact.Filter // learns the secrets of each spec that the command reads
+	resumed *resumption    // set for the command that "resume" runs
+	filter  *redact.Filter // learns the secrets of each spec that the command reads
 }
 
 // IsTerminal says whether a person can be asked: In and Err are both terminals.

@@ -68,9 +68,12 @@ func (p *savedPlans) write(path string) (err error) {
 }
 
 // reviewedPlans reads the file of --plan. It returns nil if the flag is not set.
-func reviewedPlans(cmd *cobra.Command) (*savedPlans, error) {
+func (o *clusterOptions) reviewedPlans(cmd *cobra.Command) (*savedPlans, error) {
 	if !cmd.Flags().Changed("plan") {
 		return nil, nil
+	}
+	if resumed := o.streams.resumed; resumed != nil && resumed.plans != nil {
+		return resumed.plans, nil
 	}
 	return readSavedPlans(flagValue(cmd, "plan"))
 }

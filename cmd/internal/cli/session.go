@@ -59,6 +59,7 @@ type clusterOptions struct {
 	outcome    outcome
 	invocation string         // the command as the journal records it
 	resume     remedy.Command // see resumeCommand
+	request    state.Request  // without the spec and the plan
 	asked      *prompts
 	whose      string            // begins questions where there are several clusters: "prod: "
 	notes      event.Sink        // nil: the streams' own
@@ -132,6 +133,8 @@ func (o *clusterOptions) on(path string, do func(*session) error) error {
 
 // session begins the work on a cluster of a spec that was read.
 func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
+	request := o.request
+	request.Spec = redact.SettingsHash(c)
 	o.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
 	c.Hash, c.SkipFlags, c.ParallelFlag = redact.SpecHash(c), o.skipChecks, o.rolloutCap
 	if err := c.ValidateSkipFlags(); err != nil {
@@ -156,7 +159,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	s := &session{clusterOptions: o, Session: workflow.Session{
 		Spec: c, State: dir, Login: o.near(c, openAsSpecified(c, dir, fleet.Open)), LastDrop: fleet.LastDrop, Operator: o, Notice: o.notice, Holder: holder(), Invocation: o.invocation,
 		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: fleet.DialContext, Getenv: os.Getenv,
-		Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel, Deadline: o.deadline.Deadline,
+		Unattended: o.yes, Resume: o.resume, Request: request, Tunnel: throughTunnel, Deadline: o.deadline.Deadline,
 		Allow: o.allow, Approval: new(workflow.Approval), DryRun: o.dryRun, Report: o.outcome.report,
 		Checkout: specCheckout{o.ctx, c}, HostKeys: hostKeys.Of,
 		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),

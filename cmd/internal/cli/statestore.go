@@ -33,6 +33,9 @@ func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state
 	d := state.Open(c.File, c.Metadata.Name)
 	d.Events = view.Notes(o.streams.Err, o.format)
 	d.Sealed.Identities = sync.OnceValues(o.identities) // A key with a passphrase prompts once.
+	if resumed := o.streams.resumed; resumed != nil {
+		d.Sealed.Identities = resumed.identities
+	}
 	d.Sealed.Unencrypted = c.Spec.State.Unencrypted
 	var err error
 	if d.Sealed, err = sealedFor(c, d.Sealed, c.Spec.State.AgeRecipients); err != nil {

@@ -42,7 +42,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 			if only != "" {
 				o.invocation += " --phase " + only
 			}
-			saved, err := reviewedPlans(cmd)
+			saved, err := o.reviewedPlans(cmd)
 			if err != nil {
 				return err
 			}

@@ -18,6 +18,7 @@ import (
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/upgrade"
 	"clusterctl/phases/pipeline/run"
+	"clusterctl/phases/report/redact"
 	"clusterctl/phases/workflows/up"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
@@ -55,7 +56,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 			"  clusterctl upgrade cluster.yaml --pause-after worker-1 --drain-timeout 10m --stuck-budget skip",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if f.saved, err = reviewedPlans(cmd); err != nil {
+			if f.saved, err = o.reviewedPlans(cmd); err != nil {
 				return err
 			}
 			return o.upgrade(cmd.Context(), args[0], f)
@@ -175,7 +176,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 	if err != nil {
 		return nil, err
 	}
-	instead := c.Spec.Kubernetes.Version
+	instead, settings := c.Spec.Kubernetes.Version, redact.SettingsHash(c)
 	if version != "" {
 		c.Spec.Kubernetes.Version = "v" + strings.TrimPrefix(version, "v")
 	}
@@ -201,6 +202,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 	if err != nil {
 		return nil, err
 	}
+	s.Request.Spec = settings // The flags are recorded separately.
 	s.intent = run.Intent{
 		PauseAfter: f.pauseAfter, Untouched: f.untouched, Remove: run.Removal{KeepWorkers: o.yes},
 		Policy: upgrade.Request{Prerelease: f.prerelease, Older: f.older, Chain: f.chain},

@@ -83,10 +83,10 @@ func TestResultOfAReviewedCanary(t *testing.T) {
 			t.Errorf("after a deadline: %+v", r)
 		}
 		canary := s.result(upgrade+" --pause-after w-1", "paused", "")
-		if !slices.Equal(canary.RemainingHosts, []string{"w-2"}) || !slices.Contains(canary.Resume, "--plan="+s.planFile()) || canary.Changes.Phases["nodes"] == 0 {
+		if !slices.Equal(canary.RemainingHosts, []string{"w-2"}) || canary.Resume[1] != "resume" || canary.Changes.Phases["nodes"] == 0 {
 			t.Errorf("after the canary: %+v", canary)
 		}
-		s.matchesSchema(s.exits(1, "status -o json --wait 12s", `"resumeArgs": [ "clusterctl", "upgrade",`, `"code": "drift"`, "waiting for the cluster to become healthy"), "status")
+		s.matchesSchema(s.exits(1, "status -o json --wait 12s", `"resumeArgs": [ "clusterctl", "resume",`, `"code": "drift"`, "waiting for the cluster to become healthy"), "status")
 		s.matchesSchema(s.exits(0, "plan -o json", `"unfinished"`), "plan")
 		if r := s.resume(canary, "changed"); len(r.RemainingHosts) > 0 || !slices.Contains(r.Changes.Hosts, "w-2") {
 			t.Errorf("after the rest: %+v", r)
@@ -174,7 +174,7 @@ func TestAnotherOperatorWatchesAndPausesARun(t *testing.T) {
 			}
 			started = true
 			go func() { watched <- operator("status", "--watch") }()
-			if r := operator("pause"); r.Code != 0 || !strings.Contains(r.Stdout, "phase nodes, 1 host done, 2 left, w-1 (changing), pausing") {
+			if r := operator("pause", "--reason", "error\nrate"); r.Code != 0 || !strings.Contains(r.Stdout, "phase nodes, 1 host done, 2 left, w-1 (changing), pausing") {
 				t.Errorf("pause:\n%s", tail(r))
 			}
 			r := operator("status", "-o", "json")
@@ -189,6 +189,7 @@ func TestAnotherOperatorWatchesAndPausesARun(t *testing.T) {
 		if r := <-watched; !strings.Contains(r.Stderr, "phase nodes") || !strings.Contains(r.Stdout, "Cluster sim") {
 			t.Errorf("status --watch:\n%s", r.Stdout+r.Stderr)
 		}
+		s.exits(0, "history SPEC "+stopped.Run, "paused by", "(error rate)")
 		s.resume(stopped, "changed")
 	})
 }

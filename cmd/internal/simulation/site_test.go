@@ -6,6 +6,7 @@ package simulation
 import (
 	"context"
 	"errors"
+	"io"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -42,6 +43,7 @@ type site struct {
 	watch         func(change string)      // may be nil
 	beforeStep    func()                   // may be nil
 	interrupt     func()                   // cancels the running command, as a signal does
+	answers       []string                 // what the operator types; nil: there is no terminal
 	slow          map[string]time.Duration // see world.Session
 }
 
@@ -127,6 +129,23 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
+// terminal answers each prompt with the site's next answer.
+type terminal struct {
+	site *site
+	*output
+}
+
+func (terminal) IsTerminal() bool { return true }
+
+func (t terminal) Read(p []byte) (int, error) {
+	if len(t.site.answers) == 0 {
+		return 0, io.EOF
+	}
+	n := copy(p, t.site.answers[0]+"\n")
+	t.site.answers = t.site.answers[1:]
+	return n, nil
+}
+
 // Run kills a run by cutting its connections, and by discarding what it writes to its state afterwards.
 func (s *site) Run(dir string, args []string, during *history.Interruption) history.Result {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 24*time.Hour)
@@ -154,7 +173,12 @@ func (s *site) Run(dir string, args []string, during *history.Interruption) hist
 		}
 	}
 	var stdout, stderr output
-	code := cli.Execute(ctx, args, cli.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr, Network: session})
+	streams := cli.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr, Network: session}
+	if s.answers != nil {
+		streams.In = terminal{s, &stderr}
+		streams.Err = terminal{s, &stderr}
+	}
+	code := cli.Execute(ctx, args, streams)
 	session.Cut()
 	cancel()
 	if <-time.After(time.Second); killed.Load() {

@@ -53,7 +53,7 @@ func (o Output) History(h History) error {
 		}
 		var rows [][]string
 		for _, r := range h.Runs {
-			rows = append(rows, []string{r.ID, r.Started.Format("2006-01-02 15:04"), r.Command, r.Result, r.changes(), cmp.Or(r.who(), "-"), cmp.Or(r.shortCommit(), "-"), cmp.Or(r.Version, "-"), cmp.Or(r.CIJob, "-")})
+			rows = append(rows, []string{r.ID, r.Started.Format("2006-01-02 15:04"), r.Command, r.Result, r.changes(), cmp.Or(r.Who(), "-"), cmp.Or(r.shortCommit(), "-"), cmp.Or(r.Version, "-"), cmp.Or(r.CIJob, "-")})
 		}
 		o.Width = 0 // A shortened ID or URL is useless.
 		return o.table([]string{"RUN", "STARTED (UTC)", "COMMAND", "RESULT", "CHANGES", "BY", "COMMIT", "VERSION", "CI JOB"}, rows)
@@ -86,14 +86,6 @@ func (r Run) intent() string {
 		parts = append(parts, plural(p.Certificates, "certificate"))
 	}
 	return strings.Join(parts, ", ")
-}
-
-func (r Run) who() string {
-	account := strings.Trim(r.User+"@"+r.Machine, "@")
-	if r.Actor != "" && r.Actor != r.User {
-		return r.Actor + " as " + account
-	}
-	return account
 }
 
 func (r Run) shortCommit() string {
@@ -137,7 +129,7 @@ func (r Run) fields() [][2]string {
 		commit += " with uncommitted changes"
 	}
 	fields := [][2]string{
-		{"Run", r.ID}, {"Command", r.Command}, {"Intent", r.intent()}, {"Saved plan", r.Purpose.Plan}, {"Started", r.Started.Format(time.RFC3339)}, {"By", r.who()}, {"CI job", r.CIJob},
+		{"Run", r.ID}, {"Command", r.Command}, {"Intent", r.intent()}, {"Saved plan", r.Purpose.Plan}, {"Started", r.Started.Format(time.RFC3339)}, {"By", r.Who()}, {"CI job", r.CIJob},
 		{"Commit", commit}, {"Spec SHA-256", r.SpecSHA256}, {"Version", r.Version},
 	}
 	if c := r.Credential; c != nil {

@@ -35,7 +35,7 @@ func (r Records) last(c command.Command) state.Run {
 
 // resume returns the command line that continues a run. If the run has recorded none, the command has no flags.
 func (r Records) resume(run state.Run, c command.Command) remedy.Command {
-	if line := run.Rollout.Command(r.Spec); line != nil {
+	if line := run.Rollout.Suggestion(r.Spec); line != nil {
 		return line
 	}
 	return r.line(c)
@@ -54,16 +54,17 @@ func (r Records) Pause() (state.Run, bool) {
 	return state.Run{}, false
 }
 
-func selectsPools(arg string) bool {
-	return arg == "--control-plane-only" || strings.HasPrefix(arg, "--workers=")
+// afterPause returns the command line of a paused run without the flags that have left pools out.
+func afterPause(run state.Run, line remedy.Command) remedy.Command {
+	if run.Rollout.PauseAfter != PartialUpgrade {
+		return line
+	}
+	return slices.DeleteFunc(line, func(arg string) bool { return arg == "--control-plane-only" || strings.HasPrefix(arg, "--workers=") })
 }
 
 func (r Records) rollout() []Operation {
 	if run, paused := r.Pause(); paused {
-		resume := r.resume(run, command.Up)
-		if run.Rollout.PauseAfter == PartialUpgrade {
-			resume = slices.DeleteFunc(resume, selectsPools)
-		}
+		resume := afterPause(run, r.resume(run, command.Up))
 		return []Operation{{Kind: PausedUpgrade, Since: run.Started, Hosts: run.Restarted, Message: "an upgrade is paused after " + run.Rollout.PauseAfter, Resume: resume}}
 	}
 	run := r.last(command.Up)

@@ -3,6 +3,7 @@ package run
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,6 +32,9 @@ import (
 func (r *Run) lockRequest() session.LockRequest {
 	c := r.Model()
 	out, deleted := session.LockRequest{PauseAfter: r.Intent.PauseAfter, Purpose: r.Purpose(), Content: r.checkoutContent()}, c.MachineToDelete()
+	if r.Intent.Reviewed != nil {
+		out.Plan, _ = json.Marshal(r.Intent.Reviewed) // It was decoded from JSON.
+	}
 	untouched := c.Where(c.Inventory.Nodes(), func(s cluster.HostStatus) bool { return s.Scope == cluster.Untouched })
 	if out.PauseAfter == "" && r.Intent.Primary && len(c.AwaitingUpgrade(untouched)) > 0 {
 		out.PauseAfter = pending.PartialUpgrade

@@ -37,11 +37,17 @@ func (l *Locked) journalled(ctx context.Context, request LockRequest, do func(co
 	defer func() { _ = l.journal.Close() }()
 	l.journal.Rollout, l.journal.Purpose = state.Rollout{Resume: l.Resume.String(), PauseAfter: request.PauseAfter}, request.Purpose
 	l.journal.Content = request.Content
+	if l.Resume != nil {
+		l.Request.Plan = request.Plan
+		if l.journal.Rollout.Request, err = l.State.EncodeRequest(l.Request); err != nil { // Only "resume" needs it.
+			l.Log.Warn("record the command", "error", err)
+		}
+	}
 	if err := l.journal.Begin(time.Now(), l.runID, l.Invocation); err != nil {
 		return err
 	}
 	l.Report.begin(l.runID)
-	err = l.blame(ctx, do(l.attributed(ctx), l))
+	err = l.Report.explainPause(l.blame(ctx, do(l.attributed(ctx), l)))
 	result := outcome(ctx, err)
 	ended := l.journal.End(time.Now(), l.runID, l.Invocation, result, l.Filter.Stored(err))
 	if result == state.Interrupted {
@@ -67,11 +73,7 @@ func outcome(ctx context.Context, err error) string {
 // attributed lets the API server's audit log attribute the requests of this run.
 func (l *Locked) attributed(ctx context.Context) context.Context {
 	origin := l.journal.Origin
-	who := origin.User + "@" + origin.Machine
-	if origin.Actor != "" && origin.Actor != origin.User {
-		who = origin.Actor + " as " + who
-	}
-	return kube.WithOperator(ctx, origin.Version, who+"; run "+l.runID)
+	return kube.WithOperator(ctx, origin.Version, origin.Who()+"; run "+l.runID)
 }
 
 // Record adds a step to the journal. A failure does not stop the run, because no decision depends on the steps.

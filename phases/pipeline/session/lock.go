@@ -20,6 +20,7 @@ type LockRequest struct {
 	Need       int           // see lock.Options
 	Purpose    state.Purpose // for the journal
 	Content    state.Content // likewise
+	Plan       []byte        // likewise; see state.Request
 	PauseAfter string        // what the journal records as the pause of the run
 }
 

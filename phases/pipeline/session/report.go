@@ -18,6 +18,7 @@ type Report struct {
 
 	mu          sync.Mutex
 	summary     Summary
+	pausedBy    string            // and why
 	left        map[string]int    // the planned steps that are not done, by host
 	phase, wait string            // the latest
 	stages      map[string]string // of the hosts in progress

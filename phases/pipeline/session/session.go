@@ -62,6 +62,7 @@ type Session struct {
 	// These fields describe the command in the locks and in the journal.
 	Invocation string         // such as "up --phase os"
 	Resume     remedy.Command // see state.Rollout
+	Request    state.Request  // likewise
 	Holder     state.Holder
 	Origin     func() state.Origin // may be nil
 	Checkout   Checkout            // may be nil, and needs Origin

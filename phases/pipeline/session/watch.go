@@ -36,7 +36,7 @@ func (s Session) shareProgress(o *lock.Options) {
 	if s.Report == nil {
 		return
 	}
-	o.Pause = func() { s.Report.Pause.Store(true) }
+	o.Pause = s.Report.pause
 	o.Progress = func() []byte {
 		p := s.Report.progress()
 		p.Current, p.Waiting = prose.Abridge(5, p.Current), fmt.Sprintf("%.300s", s.Filter.Message(p.Waiting))
@@ -90,8 +90,9 @@ func (s Session) Watch(ctx context.Context, show func(ActiveRun) bool) error {
 }
 
 // Pause asks the run that holds the cluster lock to start no further host. It returns that run as soon as the run has
-// accepted the request, or nil if there is none.
-func (s Session) Pause(ctx context.Context) (run *ActiveRun, err error) {
+// accepted the request, or nil if there is none. The run records the operator and the reason, which may be empty.
+func (s Session) Pause(ctx context.Context, reason string) (run *ActiveRun, err error) {
+	note := s.pauseNote(reason)
 	err = s.withControlPlanes(ctx, func(hosts []host.Host) error {
 		var unread error
 		accepted := health.Condition{Name: "the run accepts the pause", Timeout: pauseTimeout, Every: watchPeriod, Check: func(ctx context.Context) error {
@@ -103,7 +104,7 @@ func (s Session) Pause(ctx context.Context) (run *ActiveRun, err error) {
 				return nil
 			}
 			for _, owner := range run.owners {
-				err = errors.Join(err, lock.RequestPause(ctx, hostOf(hosts, owner), owner, run.lock))
+				err = errors.Join(err, lock.RequestPause(ctx, hostOf(hosts, owner), owner, note, run.lock))
 			}
 			return errors.Join(errors.New("it has not responded"), err)
 		}}

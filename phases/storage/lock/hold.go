@@ -36,8 +36,8 @@ type hold struct {
 	poke      chan struct{} // has a line sent now
 	end       func()        // ends the session's input
 	kill      context.CancelFunc
-	pause     func()        // passes on a request to pause
-	over      chan struct{} // closed when the session is over; err is set by then
+	pause     func(note string) // passes on a request to pause
+	over      chan struct{}     // closed when the session is over; err is set by then
 	err       error
 	suspended atomic.Bool // the connection has ended, and the lock is being resumed
 }
@@ -51,10 +51,13 @@ func takeOne(ctx context.Context, h host.Host, who string, o Options) (*hold, er
 		host: h.Name(), said: newAnswers(), poke: make(chan struct{}, 1),
 		end: sync.OnceFunc(func() { close(ended) }), kill: kill, over: make(chan struct{}),
 	}
-	one.pause = sync.OnceFunc(func() {
-		o.Pause()
-		one.renew() // The progress then confirms the request.
-	})
+	var paused sync.Once
+	one.pause = func(note string) {
+		paused.Do(func() {
+			o.Pause(note)
+			one.renew() // The progress then confirms the request.
+		})
+	}
 	args := []string{"sh", "-c", holdScript, "clusterctl-lock", o.File, who, strconv.FormatFloat(o.Lease.Seconds(), 'f', -1, 64)}
 	go func() {
 		defer close(one.over)

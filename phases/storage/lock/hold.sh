@@ -1,7 +1,7 @@
 # Holds the lock of this host for as long as lines keep coming in. $1: file of the lock, $2: who
 # holds it, one line, $3: seconds without a line after which the holder is given up.
 # Says "locked" when the lock is held and then answers each line, which it keeps in $1.progress. The answer is
-# "pause" if $1.pause exists, and otherwise "held". Exit code 75: somebody
+# "pause" with the note in $1.pause if that file exists, and otherwise "held". Exit code 75: somebody
 # else holds it, and is printed. The lock is the kernel's (flock(2)): it ends with this process.
 # With $4, the file stays when the holder ends, so it shows whether another run has had the lock since.
 # If $4 is "resume", the lock is taken only if none has.
@@ -25,7 +25,7 @@ printf '%s\n%s\n' "$2" "$$" >"$file"
 echo locked
 while line=$(timeout --foreground "$3" head -n 1 2>/dev/null 9>&-) && [ -n "$line" ]; do
 	printf '%s\n' "$line" >"$file.progress" || true # A full disk must not end the lock.
-	if [ -e "$file.pause" ]; then echo pause; else echo held; fi
+	if [ -e "$file.pause" ]; then printf 'pause %s\n' "$(head -n 1 "$file.pause" 9>&-)"; else echo held; fi
 done
 rm -f "$file.progress" "$file.pause"
 [ -n "${4-}" ] || rm -f "$file" # under the lock: see above

@@ -55,7 +55,8 @@ func Break(ctx context.Context, h host.Host, owner Owner, o Options) error {
 }
 
 // RequestPause asks the run of an owner to start no further host. The run learns of it when it renews its lock.
-func RequestPause(ctx context.Context, h host.Host, owner Owner, o Options) error {
-	_, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", ownerScript, "clusterctl-owner", o.withDefaults(1).File, "pause " + strconv.Itoa(owner.Process)}, Root: true})
+// note is one line for Options.Pause.
+func RequestPause(ctx context.Context, h host.Host, owner Owner, note string, o Options) error {
+	_, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", ownerScript, "clusterctl-owner", o.withDefaults(1).File, "pause " + strconv.Itoa(owner.Process), note}, Root: true})
 	return err
 }

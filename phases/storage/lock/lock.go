@@ -43,7 +43,7 @@ type Options struct {
 
 	// Progress returns a short line that each renewal stores for OwnerOn. Pause is called after RequestPause. Both may be nil.
 	Progress func() []byte
-	Pause    func()
+	Pause    func(note string)
 }
 
 func (o Options) withDefaults(hosts int) Options {
@@ -66,7 +66,7 @@ func (o Options) withDefaults(hosts int) Options {
 		o.Progress = func() []byte { return []byte("held") }
 	}
 	if o.Pause == nil {
-		o.Pause = func() {}
+		o.Pause = func(string) {}
 	}
 	if o.Notice == nil {
 		o.Notice = func(string, string) {}

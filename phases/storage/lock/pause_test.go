@@ -11,7 +11,8 @@ func TestHolderPublishesItsProgressAndLearnsOfAPause(t *testing.T) {
 	var paused atomic.Bool
 	o := p.options()
 	const progress = `{"waiting":"a \"quoted\" $reason\n"}`
-	o.Progress, o.Pause = func() []byte { return []byte(progress) }, func() { paused.Store(true) }
+	const note = `sam@desk (100% of "$requests" fail\n)`
+	o.Progress, o.Pause = func() []byte { return []byte(progress) }, func(got string) { paused.Store(got == note) }
 	ctx, held := take(t, jo, o, p.from(t, "cp-1"))
 	other := p.from(t, "cp-1")
 	var owner Owner
@@ -22,7 +23,7 @@ func TestHolderPublishesItsProgressAndLearnsOfAPause(t *testing.T) {
 	if paused.Load() || owner.Holder != jo {
 		t.Errorf("paused %t before a request; the holder is %v", paused.Load(), owner.Holder)
 	}
-	if err := RequestPause(t.Context(), other, owner, o); err != nil {
+	if err := RequestPause(t.Context(), other, owner, note, o); err != nil {
 		t.Fatal(err)
 	}
 	if eventually(t, "the holder learns of the pause", paused.Load); ctx.Err() != nil {

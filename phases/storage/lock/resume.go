@@ -28,8 +28,10 @@ func (h *hold) suspend(ctx context.Context, released <-chan struct{}) bool {
 // Write takes the session's output. A resumed session prints nothing until it holds the lock.
 func (h *hold) Write(p []byte) (int, error) {
 	h.suspended.Store(false)
-	if slices.Contains(strings.Split(string(p), "\n"), "pause") {
-		h.pause()
+	for line := range strings.Lines(string(p)) {
+		if note, asked := strings.CutPrefix(line, "pause "); asked {
+			h.pause(strings.TrimSpace(note))
+		}
 	}
 	return h.said.Write(p)
 }

@@ -23,6 +23,15 @@ type Origin struct {
 	SpecSHA256 string `json:"specSHA256,omitempty"`
 }
 
+// Who returns the account, and the person behind it if that is another one.
+func (o Origin) Who() string {
+	account := strings.Trim(o.User+"@"+o.Machine, "@")
+	if o.Actor != "" && o.Actor != o.User {
+		return o.Actor + " as " + account
+	}
+	return account
+}
+
 // Content identifies the files that a run has applied. Its digests are keyed, because the files can hold secrets.
 type Content struct {
 	Key   string `json:"key"`   // identifies the key of the digests

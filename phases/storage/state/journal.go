@@ -40,13 +40,14 @@ type Entry struct {
 	Purpose    Purpose     `json:"intent,omitzero"`  // on the first entry of a run
 	Content    Content     `json:"content,omitzero"` // on the first entry of a run
 	Credential *Credential `json:"credential,omitempty"`
-	Signatures string      `json:"signatures,omitempty"` // of Rollout.Resume, in base64 and separated by spaces
+	Signatures string      `json:"signatures,omitempty"` // of Rollout.Resume and Request, in base64 and separated by spaces
 }
 
 // Rollout describes a run that may disrupt nodes.
 type Rollout struct {
 	Resume     string `json:"resume,omitempty"` // the command that continues the run, with SpecPlaceholder
 	PauseAfter string `json:"pauseAfter,omitempty"`
+	Request    string `json:"request,omitempty"` // see EncodeRequest; earlier releases wrote none
 }
 
 // SpecPlaceholder stands for the path of the spec, which differs between machines.
@@ -221,6 +222,7 @@ type Run struct {
 	Ended       time.Time // zero: it never ended, it was cut off or still continues
 	Result      string    // Done, Failed, Interrupted, Stopped; empty while Ended is zero
 	Error       string
+	Origin      Origin
 	Rollout     Rollout
 	Steps       int      // steps that were written
 	Last        Entry    // the last of them
@@ -267,7 +269,7 @@ type runList []Run
 
 func (l *runList) add(e Entry) bool {
 	if e.Result == Started && e.ofRun() {
-		*l = append(*l, Run{ID: e.Run, Command: e.Command, Started: e.Time, Rollout: e.Rollout})
+		*l = append(*l, Run{ID: e.Run, Command: e.Command, Started: e.Time, Origin: e.Origin, Rollout: e.Rollout})
 		return true
 	}
 	if len(*l) == 0 {

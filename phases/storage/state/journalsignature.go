@@ -9,7 +9,11 @@ import (
 // own signatures.
 
 func (d *Dir) resumeStatement(e Entry) ([]byte, error) {
-	return statement(journalName, d.cluster(), e.Run, e.Command, e.Rollout.Resume)
+	content := []any{d.cluster(), e.Run, e.Command, e.Rollout.Resume}
+	if e.Rollout.Request != "" {
+		content = append(content, e.Rollout.Request)
+	}
+	return statement(journalName, content...)
 }
 
 // withSignature signs the command that resumes a run. Without a private key, later runs ignore that command.
@@ -39,7 +43,7 @@ func (d *Dir) authentic(e Entry) Entry {
 		}
 	}
 	if message, err := d.resumeStatement(e); err != nil || !d.Sealed.verifies(message, signatures) {
-		e.Rollout.Resume = ""
+		e.Rollout.Resume, e.Rollout.Request = "", ""
 	}
 	return e
 }

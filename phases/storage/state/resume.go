@@ -26,6 +26,16 @@ func (r Rollout) Command(specPath string) remedy.Command {
 	return words
 }
 
+// Suggestion is Command as any operator can run it. That is "resume" if the run has a saved plan or a stored command.
+func (r Rollout) Suggestion(specPath string) remedy.Command {
+	line := r.Command(specPath)
+	hasPlan := slices.ContainsFunc(line, func(word string) bool { return strings.HasPrefix(word, "--plan=") })
+	if r.Request != "" && hasPlan || r.isEncrypted() && slices.Contains(line, "--run") {
+		return remedy.Clusterctl("resume", specPath)
+	}
+	return line
+}
+
 // resumable matches the start of the commands that record how to continue them.
 var resumable = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|adopt|state recover|certs (rotate|revoke|recover)) ` + SpecPlaceholder + `( |$)`)
 

@@ -104,7 +104,7 @@ func readLastRun(ctx context.Context, r *run.Run, evidence *cluster.Model, seen 
 	}
 	if last.Result != state.Done {
 		seen.UnfinishedRun = stoppedRun(last, records)
-		if resume := last.Rollout.Command(r.Spec.Path); resume != nil {
+		if resume := last.Rollout.Suggestion(r.Spec.Path); resume != nil {
 			seen.Rollout = &status.Rollout{State: status.Stopped, Reason: last.Error, Resume: resume}
 		}
 		return nil
@@ -138,7 +138,7 @@ func stoppedRun(last state.Run, records pending.Records) finding.Finding {
 		f.Remedy = pending.List(records)[0].Advice()
 	default:
 		f.Remedy = remedy.Do("run that command again to continue")
-		if resume := last.Rollout.Command(records.Spec); resume != nil && !ended {
+		if resume := last.Rollout.Suggestion(records.Spec); resume != nil && !ended {
 			f.Repair = c.Repair(f.Remedy, resume)
 		}
 	}
