@@ -225,7 +225,7 @@ func TestPipelineRetriesALockedCluster(t *testing.T) {
 	for code, attempts := range map[int]int{exitLocked: 3, exitFailed: 1} {
 		c := newCheckout(t, strconv.Itoa(code)).planned(t)
 		c.bash(t, code, c.dir, "ci/pipeline.sh up")
-		c.wantCalls(t, slices.Repeat([]string{listSpecs, upDev}, attempts)...)
+		c.wantCalls(t, slices.Repeat([]string{listSpecs, upDev + " --approved"}, attempts)...)
 	}
 }
 
@@ -265,7 +265,7 @@ func TestPipelineRollsStagingFirstAndSkipsTheBase(t *testing.T) {
 	}
 	c.wantCalls(t, "spec validate clusters/")
 	c.planned(t).bash(t, 0, c.dir, "ci/pipeline.sh up; ci/pipeline.sh backup")
-	c.wantCalls(t, listSpecs, "up clusters/staging.yaml clusters/prod.yaml --plan ~/plan.json --yes --fail-fast",
+	c.wantCalls(t, listSpecs, "up clusters/staging.yaml clusters/prod.yaml --plan ~/plan.json --yes --fail-fast --approved",
 		listSpecs, "etcd backup --prune clusters/staging.yaml", "etcd backup --prune clusters/prod.yaml")
 	c.bash(t, exitUsage, c.dir, "rm clusters/prod.yaml clusters/staging.yaml; ci/pipeline.sh backup")
 }

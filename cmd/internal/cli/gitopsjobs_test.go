@@ -72,7 +72,7 @@ git push --quiet origin "+$(git commit-tree -m plan "$tree"):refs/clusterctl-pla
 
 	c.env = append(c.env, "PLAN=", "GITHUB_EVENT_NAME=push")
 	up(0, "already applied", "echo '# comment' | tee -a ci/audit-ignore.yaml >>clusters/dev.yaml")
-	if calls := c.called(t); len(calls) != 2 || !strings.HasPrefix(calls[1], upDev+" --deadline 20") {
+	if calls := c.called(t); len(calls) != 2 || !strings.HasPrefix(calls[1], upDev+" --approved --deadline 20") {
 		t.Errorf("called %q", calls)
 	}
 }

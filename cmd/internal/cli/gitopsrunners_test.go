@@ -66,7 +66,7 @@ func TestPipelinePushesFromTheCheckoutsOfRealRunners(t *testing.T) {
 				c.bash(t, 0, c.dir, "git fetch --quiet origin; ! git push --quiet origin HEAD:refs/heads/with-job-token")
 			}
 			c.planned(t).bash(t, 0, c.dir, "ci/pipeline.sh up; ci/pipeline.sh save-state")
-			c.wantCalls(t, listSpecs, upDev)
+			c.wantCalls(t, listSpecs, upDev+" --approved")
 			if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
 				t.Errorf("the state was not pushed:\n%s", got)
 			}

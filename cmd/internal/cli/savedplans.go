@@ -70,6 +70,9 @@ func (p *savedPlans) write(path string) (err error) {
 // reviewedPlans reads the file of --plan. It returns nil if the flag is not set.
 func (o *clusterOptions) reviewedPlans(cmd *cobra.Command) (*savedPlans, error) {
 	if !cmd.Flags().Changed("plan") {
+		if o.approved {
+			return nil, usagef("--approved requires --plan")
+		}
 		return nil, nil
 	}
 	if resumed := o.streams.resumed; resumed != nil && resumed.plans != nil {
@@ -78,8 +81,9 @@ func (o *clusterOptions) reviewedPlans(cmd *cobra.Command) (*savedPlans, error) 
 	return readSavedPlans(flagValue(cmd, "plan"))
 }
 
-func addPlanFlag(cmd *cobra.Command) {
+func (o *clusterOptions) addPlanFlags(cmd *cobra.Command) {
 	cmd.Flags().String("plan", "", "refuse every change that is not in this `file` from \"plan --out\"")
+	cmd.Flags().BoolVar(&o.approved, "approved", false, "state that a person has reviewed the saved plan, so that --yes also confirms deletions that revert another operator's change")
 }
 
 func newShowCommand(o *clusterOptions) *cobra.Command {

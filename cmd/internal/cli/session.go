@@ -54,6 +54,7 @@ type clusterOptions struct {
 	deadline   deadlineFlag
 	allow      allowFlag
 	dryRun     bool
+	approved   bool // a person has approved the saved plan
 	planOnly   bool // see cloud.Options
 	offline    bool // sessions have only their spec
 	outcome    outcome
@@ -320,7 +321,7 @@ func shownFindings(findings []finding.Finding) []view.Finding {
 
 // shownPlan is a plan as it is printed.
 func shownPlan(p workflow.Plan) view.Plan {
-	out := view.Plan{Cluster: p.Cluster, Impact: shownImpact(p.Impact), Notes: p.Notes, Unfinished: p.Unfinished, Errors: p.Errors, FullCommand: p.FullCommand, Provider: p.Provider}
+	out := view.Plan{Cluster: p.Cluster, Reverts: p.Reverts, Impact: shownImpact(p.Impact), Notes: p.Notes, Unfinished: p.Unfinished, Errors: p.Errors, FullCommand: p.FullCommand, Provider: p.Provider}
 	if p.Impact != nil && p.Impact.Recipients.Changes() && !p.Impact.NewCluster {
 		out.Phases = append(out.Phases, recipientsPhase(p.Impact.Recipients))
 	}

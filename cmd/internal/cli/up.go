@@ -51,7 +51,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				s.intent = run.Intent{Phase: only, Remove: remove, Reviewed: reviewed}
+				s.intent = run.Intent{Phase: only, Remove: remove, Reviewed: reviewed, Approved: o.approved}
 				return s.up(ctx)
 			})
 		},
@@ -64,7 +64,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "allow --yes to remove all workers when spec.workers is empty")
 	o.addYesFlag(cmd)
 	o.addRolloutFlags(cmd)
-	addPlanFlag(cmd)
+	o.addPlanFlags(cmd)
 	cmd.Flags().StringVar(&only, "phase", "", "run only this `phase` (see the list of phases above)")
 	return cmd
 }

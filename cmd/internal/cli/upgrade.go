@@ -67,7 +67,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	o.addYesFlag(cmd)
 	o.addRolloutFlags(cmd)
 	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after the host or phase with this `name`; the next upgrade resumes from there")
-	addPlanFlag(cmd)
+	o.addPlanFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("plan", "chain")
 	cmd.AddCommand(newUpgradePlanCommand(o, f))
 	return cmd
@@ -204,7 +204,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 	}
 	s.Request.Spec = settings // The flags are recorded separately.
 	s.intent = run.Intent{
-		PauseAfter: f.pauseAfter, Untouched: f.untouched, Remove: run.Removal{KeepWorkers: o.yes},
+		PauseAfter: f.pauseAfter, Approved: o.approved, Untouched: f.untouched, Remove: run.Removal{KeepWorkers: o.yes},
 		Policy: upgrade.Request{Prerelease: f.prerelease, Older: f.older, Chain: f.chain},
 	}
 	if instead != c.Spec.Kubernetes.Version {

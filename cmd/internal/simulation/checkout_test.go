@@ -1,10 +1,12 @@
 package simulation
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -54,23 +56,61 @@ func TestACloneThatNeverHadAnUncommittedChangeDeletesNothing(t *testing.T) {
 	})
 }
 
-func TestASquashedBranchCountsAsApplied(t *testing.T) {
+// commitWorkerOnBranch applies a new worker from a branch, whose main has only the control plane.
+func (s *site) commitWorkerOnBranch(git func(string, ...string)) {
+	s.layOut("cp-1 w-1")
+	s.layOut("cp-1")
+	git(s.dir, "init", "--initial-branch=main")
+	git(s.dir, "add", "cluster.yaml")
+	git(s.dir, "commit", "--message=first")
+	git(s.dir, "switch", "--create", "worker")
+	s.layOut("cp-1 w-1")
+	git(s.dir, "commit", "--all", "--message=worker")
+	s.exits(0, "up --yes")
+}
+
+func TestRewrittenCommitsCountAsApplied(t *testing.T) {
+	for name, commands := range map[string][]string{
+		"squash": {"switch main", "merge --squash worker", "commit --message=squashed"},
+		"rebase": {"switch main", "commit --allow-empty --message=other", "switch worker", "rebase main"},
+		"amend":  {"commit --amend --message=reworded"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, func(t *testing.T, s *site) {
+				git := gitIn(t)
+				s.commitWorkerOnBranch(git)
+				for _, command := range commands {
+					git(s.dir, strings.Fields(command)...)
+				}
+				git(s.dir, "revert", "--no-edit", "HEAD")
+				s.exits(0, "up --yes")
+				s.requireInstalledOnly("cp-1")
+			})
+		})
+	}
+}
+
+func TestOnlyAPersonsApprovalRevertsAnotherChange(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		git := gitIn(t)
-		s.layOut("cp-1")
-		git(s.dir, "init", "--initial-branch=main")
-		git(s.dir, "add", "cluster.yaml")
-		git(s.dir, "commit", "--message=first")
-		git(s.dir, "switch", "--create", "worker")
-		s.layOut("cp-1 w-1")
-		git(s.dir, "commit", "--all", "--message=worker")
-		s.exits(0, "up --yes")
-		git(s.dir, "switch", "main")
-		git(s.dir, "merge", "--squash", "worker")
-		git(s.dir, "commit", "--message=squashed")
-		s.layOut("cp-1")
-		git(s.dir, "commit", "--all", "--message=removed")
-		s.exits(0, "up --yes")
+		s.commitWorkerOnBranch(git)
+		var history struct{ Runs []struct{ ID string } }
+		must(t, json.Unmarshal([]byte(s.exits(0, "history -o json").Stdout), &history))
+		apply := "up --yes --plan " + s.planFile()
+
+		s.layOut("cp-1") // This plan has the same steps, but names no reverted change.
+		s.exits(0, "plan --out "+s.planFile())
+		git(s.dir, "switch", "--force", "main")
+		s.exits(5, apply+" --approved")
+		s.exits(3, "up --yes --approved")
+
+		opening, _, _ := strings.Cut(s.exits(0, "plan --out "+s.planFile()).Stdout, "\n\n")
+		if !strings.Contains(opening, history.Runs[0].ID) {
+			t.Errorf("the plan starts with %q, want the run %s", opening, history.Runs[0].ID)
+		}
+		s.exits(5, apply)
+		s.requireInstalledOnly("cp-1 w-1")
+		s.exits(0, apply+" --approved")
 		s.requireInstalledOnly("cp-1")
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/model/pending"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/provision"
 	"clusterctl/provision/remedy"
 )
@@ -28,6 +29,7 @@ const (
 // Plan is what a run would change.
 type Plan struct {
 	Cluster  string             `json:"cluster"`
+	Reverts  *session.Reverted  `json:"reverts,omitempty"`
 	Impact   *Impact            `json:"impact,omitempty"`
 	Provider []provision.Change `json:"provider"`           // machines and what belongs to them
 	Phases   []PhasePlan        `json:"phases"`             // in the order of the run; those without steps may be omitted
@@ -148,10 +150,19 @@ const (
 	whole                 // every step of every host
 )
 
+// revertsText opens a plan that may undo another operator's change. r may be nil.
+func (o Output) revertsText(r *session.Reverted) string {
+	if r == nil {
+		return ""
+	}
+	return o.paragraph("", "This plan may revert "+oneLine(r.String())+".") + "\n"
+}
+
 func (o Output) planText(p Plan, much detail) string {
 	paint := palette(o.Color)
 	p = p.withoutUnchanged()
 	var b strings.Builder
+	b.WriteString(o.revertsText(p.Reverts))
 	b.WriteString(o.impactText(p, much))
 	first := much == counted && p.Impact != nil && p.Impact.NewCluster
 	if len(p.Provider) > 0 && !first {

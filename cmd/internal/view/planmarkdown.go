@@ -21,6 +21,9 @@ func (o Output) planMarkdown(p Plan) string {
 	var b strings.Builder
 	s := p.Summary()
 	fmt.Fprintf(&b, "### Cluster %s: %s\n\n", markdownText(p.Cluster), markdownVerdict(s))
+	if p.Reverts != nil {
+		fmt.Fprintf(&b, "**This plan may revert %s.**\n\n", markdownText(p.Reverts.String()))
+	}
 	b.WriteString(impactMarkdown(p))
 	b.WriteString(markdownQuotes("Error", p.Errors))
 	for _, note := range p.Notes {
@@ -56,7 +59,7 @@ func markdownVerdict(s Summary) string {
 
 // detailsText is the plan as text without the colours and the summary.
 func (o Output) detailsText(p Plan) string {
-	p.Notes, p.Impact = nil, nil
+	p.Notes, p.Impact, p.Reverts = nil, nil, nil
 	text := Output{}.planText(p, grouped)
 	text = text[:strings.LastIndex(strings.TrimRight(text, "\n"), "\n")+1]
 	return strings.TrimRight(text, "\n") + "\n"

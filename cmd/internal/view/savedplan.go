@@ -18,6 +18,7 @@ func (o Output) SavedPlans(plans []run.SavedPlan) error {
 		var b strings.Builder
 		for _, p := range plans {
 			fmt.Fprintf(&b, "%s plan %s, %s\n", palette(o.Color).bold("Cluster "+oneLine(p.Cluster)+":"), p.ID(), plural(len(p.Changes), "step"))
+			b.WriteString(o.revertsText(p.Reverts))
 			var effects, safeguards, steps [][]string
 			for _, e := range p.Impact {
 				effects = append(effects, []string{string(e.Kind), dash(e.Host), e.What, dash(e.Code)})

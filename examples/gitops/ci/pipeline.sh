@@ -330,7 +330,7 @@ apply_plan() {
 
 apply_approved_plan() {
   load_plan || fail "plan $PLAN is not the saved plan for this content of clusters/: run the plan job, and review its plan"
-  apply_plan
+  apply_plan --approved
 }
 
 await_approval() { fail "$1: review the plan, and run the up job with the plan ID $(plan_id)"; }

@@ -9,6 +9,7 @@ import (
 	"clusterctl/phases/checks/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/model/pending"
+	"clusterctl/phases/pipeline/session"
 	"clusterctl/phases/report/finding"
 	"clusterctl/phases/storage/state"
 	"clusterctl/provision"
@@ -19,8 +20,10 @@ import (
 // recentRuns limits the search for the last applied commit.
 const recentRuns = 200
 
-// guardOlderCheckout notes that a plan may revert a newer commit. It stops an unattended up that would delete anything.
+// guardOlderCheckout notes that a plan may revert a newer change. It stops an unattended up that would delete anything,
+// unless a person has approved a saved plan that names that change.
 func (r *Run) guardOlderCheckout() {
+	r.reverts = nil
 	if r.Intent.operation() != check.Up || r.fresh || !r.HasPlan() {
 		return
 	}
@@ -32,12 +35,16 @@ func (r *Run) guardOlderCheckout() {
 	if applied.Origin.Modified {
 		what = "the uncommitted changes to " + what
 	}
-	lacks := fmt.Sprintf("this checkout lacks %s, which %s applied in run %s", what, cmp.Or(applied.Origin.Actor, applied.Origin.User), applied.ID)
+	r.reverts = &session.Reverted{Change: what, Author: cmp.Or(applied.Origin.Actor, applied.Origin.User), Run: applied.ID}
+	lacks := "this checkout lacks " + r.reverts.String()
+	saved := r.Intent.Reviewed
+	approved := r.Intent.Approved && saved != nil && saved.Reverts != nil && saved.Reverts.Run == applied.ID
 	r.Note(remedy.Problemf("%s, so the plan may revert its changes", lacks).With(remedy.Do("update the checkout first")))
-	if deleted := r.deletions(); len(deleted) > 0 && r.Unattended && r.Intent.Deferral == nil {
+	if deleted := r.deletions(); len(deleted) > 0 && r.Unattended && !approved && r.Intent.Deferral == nil {
 		r.Findings = append(r.Findings, finding.Finding{Check: finding.StaleState, Severity: finding.SeverityError,
 			Message: fmt.Sprintf("%s, so --yes does not confirm these deletions: %s", lacks, prose.Few(deleted)),
-			Remedy:  remedy.Do("update the checkout").Then("to undo a commit, use \"git revert\", or confirm this plan without --yes")})
+			Remedy: remedy.Do("update the checkout").Then("to undo a commit, use \"git revert\", or confirm this plan without --yes").
+				Then("to apply a saved plan that names this run and that a person has reviewed, add --approved")})
 	}
 }
 

@@ -39,6 +39,7 @@ type Intent struct {
 	Findings  []finding.Finding // from before the run, shown with its plan
 	Notes     remedy.Problems   // for the plan
 	Reviewed  *SavedPlan        // limits the run; may be nil
+	Approved  bool              // a person has approved Reviewed
 	Remove    Removal
 	Policy    upgrade.Request // the version changes that the operator allows
 	Instead   string          // the version in the spec file, if a flag has replaced it

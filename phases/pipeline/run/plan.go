@@ -72,7 +72,7 @@ func (r *Run) Unsure() error {
 func (r *Run) Plan() session.Plan {
 	path := r.Model().Spec.Path
 	out := session.Plan{Cluster: r.Model().Spec.Metadata.Name, Provider: r.MachineChanges(), Phases: r.phaseSteps(), Notes: slices.Clone(r.Notes),
-		Unfinished: r.Unfinished, Impact: r.impact(), Changes: r.changes(), Actions: r.detached}
+		Unfinished: r.Unfinished, Impact: r.impact(), Changes: r.changes(), Actions: r.detached, Reverts: r.reverts}
 	if i := r.Intent; i.operation() == check.Up && i.Instead == "" && i.Runbook == nil {
 		out.FullCommand = remedy.Clusterctl("plan", path, "--full")
 	}

@@ -60,16 +60,17 @@ type Run struct {
 	withdrawals []withdrawal.Withdrawal
 	workloads   check.Workloads
 	detached    []session.Action
-	later       *session.Impact // see Hooks.Later; may be nil
-	unreached   bool            // no host is reachable, so only the infrastructure is planned
-	needsAll    bool            // the plan is unsafe without the dead servers
-	fresh       bool            // the run creates the cluster
-	changed     bool            // the run has begun to apply steps
-	backedUp    bool            // the run has taken an etcd snapshot before its changes
-	repairs     bool            // a survey has found a part of the cluster down
-	spared      []string        // the removed hosts whose machines the run does not delete
-	omitted     []string        // see Result
-	addonError  error           // an add-on of the spec is unhealthy, but everything else is applied
+	reverts     *session.Reverted // may be nil
+	later       *session.Impact   // see Hooks.Later; may be nil
+	unreached   bool              // no host is reachable, so only the infrastructure is planned
+	needsAll    bool              // the plan is unsafe without the dead servers
+	fresh       bool              // the run creates the cluster
+	changed     bool              // the run has begun to apply steps
+	backedUp    bool              // the run has taken an etcd snapshot before its changes
+	repairs     bool              // a survey has found a part of the cluster down
+	spared      []string          // the removed hosts whose machines the run does not delete
+	omitted     []string          // see Result
+	addonError  error             // an add-on of the spec is unhealthy, but everything else is applied
 	standby     standby.Run
 	modelled    *survey.Modelled // stands for the cluster in a run of Compare; otherwise nil
 

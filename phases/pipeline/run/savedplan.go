@@ -50,6 +50,7 @@ type SavedPlan struct {
 	Commands   map[string]string `json:"commands,omitzero"`
 	Safeguards map[string]string `json:"safeguards,omitempty"`
 	Impact     []session.Effect  `json:"impact,omitempty"`
+	Reverts    *session.Reverted `json:"reverts,omitempty"`
 	NewHosts   []string          `json:"newHosts,omitempty"`
 	Changes    []SavedChange     `json:"changes"`
 }
@@ -72,7 +73,7 @@ type SavedChange struct {
 // Saved returns the plan in the form that a later run is compared with.
 func (r *Run) Saved() SavedPlan {
 	c := r.Model()
-	out := SavedPlan{Version: savedPlanVersion, Cluster: c.Spec.Metadata.Name}
+	out := SavedPlan{Version: savedPlanVersion, Cluster: c.Spec.Metadata.Name, Reverts: r.reverts}
 	if !r.Prepared.Fresh {
 		out.UID = c.Secrets.ClusterUID()
 	}

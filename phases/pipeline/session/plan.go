@@ -15,6 +15,7 @@ import (
 // Plan is what the operator is shown: the provider's changes, and the steps of each phase on each host.
 type Plan struct {
 	Cluster    string
+	Reverts    *Reverted          // may be nil
 	Impact     *Impact            // nil for a plan without a survey
 	Provider   []provision.Change // without the resources that stay
 	Phases     []PhaseSteps       // those that have steps
@@ -28,6 +29,17 @@ type Plan struct {
 	FullCommand remedy.Command
 	// Changes says what the steps change, by the key of their resource.
 	Changes map[resource.Key][]resource.Change
+}
+
+// Reverted is an applied change that the spec's checkout has never had, and that a plan may therefore undo.
+type Reverted struct {
+	Change string `json:"change"`
+	Author string `json:"author"`
+	Run    string `json:"run"`
+}
+
+func (r Reverted) String() string {
+	return r.Change + ", which " + r.Author + " applied in run " + r.Run
 }
 
 // Action is a step that no resource stands for. Host is empty for the cluster as a whole.
