@@ -123,7 +123,7 @@ func addKeepFlag(cmd *cobra.Command, keep *model.Duration) {
 
 func newEtcdBackupsCommand(o *clusterOptions) *cobra.Command {
 	cmd := listBackups(o, "backups SPEC...")
-	cmd.AddCommand(listBackups(o, "list SPEC..."), newPruneCommand(o))
+	cmd.AddCommand(listBackups(o, "list SPEC..."), newPruneCommand(o), newPurgeCommand(o))
 	return cmd
 }
 
@@ -190,6 +190,10 @@ func (s *session) showAllBackups(onHosts ...backup.Kept) error {
 }
 
 func (s *session) showBackups(kept []backup.Kept) error {
+	return view.NewOutput(s.streams.Out, s.format).Backups(s.shownBackups(kept), time.Now())
+}
+
+func (s *session) shownBackups(kept []backup.Kept) view.Backups {
 	out := view.Backups{Cluster: s.Spec.Metadata.Name}
 	for _, k := range kept {
 		shown := view.Backup{Path: shorten(k.Path), Host: k.Host, Bytes: k.Size}
@@ -198,7 +202,7 @@ func (s *session) showBackups(kept []backup.Kept) error {
 		}
 		out.Backups = append(out.Backups, shown)
 	}
-	return view.NewOutput(s.streams.Out, s.format).Backups(out, time.Now())
+	return out
 }
 
 func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {

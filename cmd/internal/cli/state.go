@@ -13,7 +13,7 @@ import (
 
 func newStateCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{Use: "state", Short: "Manage the cluster state"}
-	cmd.AddCommand(newStateMigrateCommand(o), newStateRecoverCommand(o), newStateTrustCommand(o))
+	cmd.AddCommand(newStateMigrateCommand(o), newStateRecoverCommand(o), newStateTrustCommand(o), newStateWaiveCommand(o))
 	return cmd
 }
 

@@ -37,7 +37,7 @@ func unmixRecipients(c *spec.Cluster, d *state.Dir) (err error) {
 	}
 	c.Spec.State.AgeRecipients = usableRecipients(c, d, kinds)
 	d.Events.Emit(event.Event{Kind: event.Warning, Text: "spec.state.ageRecipients mixes post-quantum keys with others, so this command encrypts only for " +
-		strings.Join(abbreviated(c.Spec.State.AgeRecipients), " and ")})
+		strings.Join(state.Abbreviated(c.Spec.State.AgeRecipients), " and ")})
 	d.Sealed, err = sealedFor(c, d.Sealed, c.Spec.State.AgeRecipients)
 	return err
 }
@@ -58,14 +58,4 @@ func usableRecipients(c *spec.Cluster, d *state.Dir, kinds [][]string) []string 
 		}
 	}
 	return kinds[0]
-}
-
-// abbreviated shortens public keys to their ends, because a post-quantum key has about 2,000 characters.
-func abbreviated(recipients []string) (out []string) {
-	const shown = 12
-	for _, r := range recipients {
-		key := spec.RecipientKey(r)
-		out = append(out, key[:shown]+"..."+key[len(key)-shown:])
-	}
-	return out
 }

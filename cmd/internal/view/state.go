@@ -34,6 +34,22 @@ func (o Output) Signed(s Signed) error {
 	})
 }
 
+// Waived is the result of "state waive".
+type Waived struct {
+	Cluster    string   `json:"cluster"`
+	Recipients []string `json:"recipients"`
+}
+
+// Waived writes whose revocation was waived.
+func (o Output) Waived(w Waived) error {
+	return o.write(w, func() string {
+		if len(w.Recipients) == 0 {
+			return fmt.Sprintf("No revocation is due for cluster %s.\n", w.Cluster)
+		}
+		return fmt.Sprintf("Waived the revocation for %s of cluster %s.\n", plural(len(w.Recipients), "removed recipient"), w.Cluster)
+	})
+}
+
 // Migrated writes the result of a state migration.
 func (o Output) Migrated(m Migrated) error {
 	return o.write(m, func() string {

@@ -246,7 +246,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 	}
 	id, now := p.identity, p.Cluster.Identity // as it was seen on the hosts since
 	id.LoginKey = stored.LoginKey             // The run may have replaced it since.
-	id.Verified = stored.Verified
+	id.Verified, id.Departed = stored.Verified, stored.Departed
 	id.EtcdToken, id.EtcdMembers, id.EtcdClusterID, id.EtcdPrefix = now.EtcdToken, cluster.Founders(now), now.EtcdClusterID, now.EtcdPrefix
 	if p.Cluster.Begun.ID == "" {
 		id.Restore, id.RestoredAt = nil, p.Cluster.RestoredAt

@@ -127,6 +127,9 @@ const (
 	MissingBundle = "missing-bundle"
 )
 
+// Departure is the check of removed recipients who still know the cluster's keys.
+const Departure = "departure"
+
 // SecondCluster is the check of removed hosts that have returned with the etcd data from before a restore.
 const SecondCluster = "second-cluster"
 

@@ -3,6 +3,8 @@ package state
 import (
 	"slices"
 	"strings"
+
+	"clusterctl/provision/spec"
 )
 
 // previousSuffix marks the copy of a file from before a change of recipients that locked its author out.
@@ -128,4 +130,16 @@ func (r Recipients) Describe() string {
 		parts = append(parts, "stop encrypting the cluster's keys for "+strings.Join(r.Removed, " and "))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// Abbreviated shortens public keys to their ends, because a post-quantum key has about 2,000 characters.
+func Abbreviated(recipients []string) (out []string) {
+	const shown = 12
+	for _, r := range recipients {
+		if key := spec.RecipientKey(r); len(key) > 2*shown {
+			r = strings.Replace(r, key[shown:len(key)-shown], "...", 1)
+		}
+		out = append(out, r)
+	}
+	return out
 }

@@ -52,6 +52,10 @@ type Identity struct {
 	Leaked []string `json:"leaked,omitempty"`
 	// LeakedKeys has, for each revocation that has started, the IDs of the keys that it must drop. See pki.Secrets.KeyIDs.
 	LeakedKeys map[string][]string `json:"leakedKeys,omitempty"`
+	// Departed lists the removed recipients who still know the cluster's keys.
+	Departed []Departure `json:"departed,omitempty"`
+	// RevokedTurns is pki.Secrets.Turns after the last revocation of the state. Backups with fewer have the revoked keys.
+	RevokedTurns int `json:"revokedTurns,omitempty"`
 	// LoginKey vouches for the SSH key files, which are not signed.
 	LoginKey LoginKey `json:"loginKey,omitzero"`
 	// UsedPlans lists the IDs of the latest saved plans that were applied completely, the oldest first.

@@ -125,7 +125,7 @@ func (d *Dir) SaveSecrets(s *pki.Secrets) error {
 	}
 	_, found, err := d.read(name)
 	if err == nil {
-		err = d.recordLeak()
+		err = errors.Join(d.recordLeak(), d.recordDepartures())
 	}
 	if err != nil {
 		return err

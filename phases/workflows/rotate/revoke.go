@@ -74,7 +74,8 @@ func Revoke(ctx context.Context, s session.Session, leaked string, materials []p
 	if err == nil && leaked == leakedState {
 		s.Advise("certificates", remedy.Problemf("the leaked state gave access to more than clusterctl can replace").With(remedy.Do("change the credentials in your Secrets, in userData and in files on the hosts, such as those of registries, buckets, webhooks and an external etcd").
 			Then("if a person has left, remove their SSH login from the hosts and bastions").
-			Then("delete older backups and copies of the state").
+			Then("delete the backups that the old keys open").Run("clusterctl", "etcd", "backups", "purge", s.Spec.Path).
+			Then("delete other copies of the state and of backups").
 			Then("if an age key has leaked, replace its recipient and revoke again").
 			Then("replace any host that an intruder may have changed")))
 		err = w.requireRevokedLoginKeys()
@@ -336,6 +337,10 @@ func (w *Workflow) closeRevocation() error {
 	if err != nil {
 		return err
 	}
-	id.FinishRevocation(w.leaked)
+	keys, err := w.Keys()
+	if err != nil {
+		return err
+	}
+	id.FinishRevocation(w.leaked, keys.Turns())
 	return w.State.SaveIdentity(id)
 }

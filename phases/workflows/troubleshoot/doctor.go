@@ -99,7 +99,7 @@ func checkFindings(ctx context.Context, r *run.Run, seen status.Status) []findin
 		}
 	}
 	_, offSite := r.Backups().OffSite(ctx, r.Env.Clients, seen.At)
-	checks = slices.Concat(secondCluster(ctx, r.Session, c), checks, finding.Override(offSite, r.Spec.Skips), readiness(r))
+	checks = slices.Concat(secondCluster(ctx, r.Session, c), checks, finding.Override(offSite, r.Spec.Skips), readiness(r), departures(r.Session))
 	if c.Etcd.Condition != cluster.EtcdUnknown { // Otherwise, no restore is advised.
 		checks = append(checks, backup.UnreadFindings(c.Etcd.UnreadSources)...)
 	}

@@ -57,6 +57,7 @@ func Status(ctx context.Context, s session.Session) (seen status.Status, err err
 			seen.Warnings = append(seen.Warnings, f)
 		}
 	}
+	seen.Warnings = append(seen.Warnings, departures(s)...)
 	if seen.Verdict() != nil {
 		seen.Warnings = append(seen.Warnings, r.WrongClock(ctx)...)
 	}
