@@ -11,12 +11,11 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// HostSecrets returns the passwords of the spec's registries. It returns none for a cluster with standby hosts, which
-// cannot be read while they are off.
+// HostSecrets returns the passwords of the spec's registries.
 func HostSecrets(s *spec.Cluster) (out []components.HostSecret) {
 	for i, r := range s.Spec.Registries {
 		for n, server := range r.Servers {
-			if server.Credentials == nil || s.Autoscales() {
+			if server.Credentials == nil {
 				continue
 			}
 			header := `[host."` + strings.TrimSuffix(server.URL, "/") + `".header]`

@@ -128,19 +128,20 @@ func TestEachHostKeepsItsOwnSecret(t *testing.T) {
 
 func TestNewHostGetsNoSecretFromAnother(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
-		files := map[string]string{"a": "made up\n", "b": "also made up", "audit.kubeconfig": `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
+		files := map[string]string{"a": "made up\n", "b": "also made up", "license": "binary\x00data", "audit.kubeconfig": `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
 			clusters: [{name: c, cluster: {server: "https://audit.example.com"}}]}`}
 		for name, text := range files {
 			must(t, os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600))
 		}
 		s.more = `registries: [{name: a.example.com, servers: [{url: "https://a.example.com", credentials: {username: ci, passwordPath: a}}]},
 			{name: b.example.com, serversOnly: true, servers: [{url: "https://b.example.com/", credentials: {username: ci, passwordPath: b}}]}],`
+		s.more += "host: {files: [{path: /etc/license, source: license, secret: true}]},"
 		s.version += ", auditWebhook: {configPath: audit.kubeconfig}"
 		s.reach("cp-1 w-1")
 		for name := range files {
 			must(t, os.Remove(filepath.Join(s.dir, name)))
 		}
-		s.exits(0, "plan --detailed-exitcode", "spec.registries[0]", "spec.registries[1]", "spec.kubernetes.auditWebhook")
+		s.exits(0, "plan --detailed-exitcode", "spec.registries[0]", "spec.registries[1]", "spec.kubernetes.auditWebhook", "spec.host.files[0]")
 		s.exits(0, revokeKubeconfig)
 
 		s.layOut("cp-1 w-1 w-2")

@@ -8,6 +8,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/autoscaler"
 	"clusterctl/components/containerd"
+	"clusterctl/components/hostconfig"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/offsite"
 	"clusterctl/provision/spec"
@@ -15,7 +16,10 @@ import (
 
 // missingSecrets returns the secrets that hosts can keep, and whose files do not exist on this machine.
 func missingSecrets(s *spec.Cluster, placeholders components.Texts) []components.HostSecret {
-	all := slices.Concat(offsite.HostSecrets(s), containerd.HostSecrets(s), kubernetes.HostSecrets(s), autoscaler.HostSecrets(s))
+	all := slices.Concat(offsite.HostSecrets(s), kubernetes.HostSecrets(s), autoscaler.HostSecrets(s))
+	if !s.Autoscales() { // Workers have these too, and cannot be read on standby.
+		all = slices.Concat(all, containerd.HostSecrets(s), hostconfig.HostSecrets(s))
+	}
 	return slices.DeleteFunc(all, func(secret components.HostSecret) bool {
 		if _, replaced := placeholders[secret.From]; replaced || secret.From.Path == "" {
 			return true

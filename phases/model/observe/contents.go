@@ -19,19 +19,14 @@ done`
 // Contents reads text files in one round trip, and returns their contents by SHA-256. A file that is too large, binary,
 // or changed since the probe therefore matches no fact. A failure is not reported, because an error quotes the output.
 func Contents(ctx context.Context, h host.Host, paths []string) map[string][]byte {
-	out := map[string][]byte{}
-	for _, content := range Files(ctx, h, paths) {
-		out[resource.Sum(content)] = content
-	}
-	return out
-}
-
-// Files is Contents in the order of the paths. A missing file is empty, and a binary one yields several parts.
-func Files(ctx context.Context, h host.Host, paths []string) [][]byte {
 	var printed bytes.Buffer
 	cmd := host.Cmd{Args: []string{"sh", "-c", contentsScript, "contents"}, Stdin: strings.NewReader(strings.Join(paths, "\n") + "\n"), Stdout: &printed, Root: true}
 	if _, err := h.Run(ctx, cmd); err != nil {
 		return nil
 	}
-	return bytes.Split(bytes.TrimSuffix(printed.Bytes(), []byte{0}), []byte{0})
+	out := map[string][]byte{}
+	for content := range bytes.SplitSeq(printed.Bytes(), []byte{0}) {
+		out[resource.Sum(content)] = content
+	}
+	return out
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"clusterctl/components"
-	"clusterctl/phases/model/observe"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 )
 
@@ -36,26 +36,19 @@ func (s *survey) readKeptSecrets(ctx context.Context) (found bool, err error) {
 
 // secretsOn omits the secrets that cannot be read. The run reports them like those that the host lacks.
 func (s *survey) secretsOn(ctx context.Context, h inventory.Host) (components.Texts, error) {
-	secrets := s.Cluster.MissingSecretsOf(h)
-	var paths []string
-	for _, secret := range secrets {
-		paths = append(paths, secret.Path)
-	}
 	handle, err := s.Hosts.Get(h.Name)
-	if err != nil || len(paths) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	files := observe.Files(ctx, handle, paths)
-	if len(files) != len(paths) {
-		return nil, nil
-	}
 	out := components.Texts{}
-	for i, value := range files {
-		if extract := secrets[i].Extract; extract != nil {
-			value = extract(value)
+	for _, secret := range s.Cluster.MissingSecretsOf(h) {
+		read, err := handle.Run(ctx, host.Cmd{Args: []string{"cat", secret.Path}, Root: true})
+		value := read.Stdout
+		if secret.Extract != nil {
+			value = secret.Extract(value)
 		}
-		if len(value) > 0 {
-			out[secrets[i].From] = value
+		if err == nil && len(value) > 0 { // An error can quote the secret, so it is not shown.
+			out[secret.From] = value
 		}
 	}
 	return out, nil

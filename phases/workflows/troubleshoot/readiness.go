@@ -16,7 +16,7 @@ func readiness(r *run.Run) (out []finding.Finding) {
 		out = append(out, finding.Finding{Check: finding.Readiness, Code: code, Severity: finding.SeverityWarning, Message: fmt.Sprintf(format, args...), Remedy: do})
 	}
 	for _, secret := range r.Model().MissingSecrets {
-		effect := "could not set up a new control-plane host"
+		effect := "could not set up a new host"
 		if secret.Without != "" {
 			effect = "could not let a new host " + secret.Without
 		}
