@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -64,6 +65,22 @@ func (c specCheckout) blobs() []string {
 		return blobs
 	}
 	return nil
+}
+
+// versions yields the committed and stashed contents of a text file, the newest first.
+func (c specCheckout) versions(path string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		name, err := filepath.Rel(filepath.Dir(c.spec.File), path)
+		if err != nil {
+			return
+		}
+		commits, _ := c.git("log", "--all", "--full-history", "--max-count=100", "--format=%H", "--", ":(literal)"+name) // Outside Git, there are none.
+		for commit := range strings.FieldsSeq(commits) {
+			if text, err := c.git("cat-file", "blob", commit+":./"+filepath.ToSlash(name)); err == nil && !yield([]byte(text+"\n")) {
+				return
+			}
+		}
+	}
 }
 
 // place identifies the working directory of one person.

@@ -32,6 +32,7 @@ const ageVariable = "CLUSTERCTL_AGE_IDENTITY"
 func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state.Dir, error) {
 	d := state.Open(c.File, c.Metadata.Name)
 	d.Events = view.Notes(o.streams.Err, o.format)
+	d.Earlier = specCheckout{ctx, c}.versions
 	d.Sealed.Identities = sync.OnceValues(o.identities) // A key with a passphrase prompts once.
 	if resumed := o.streams.resumed; resumed != nil {
 		d.Sealed.Identities = resumed.identities

@@ -19,8 +19,8 @@ func newStateTrustCommand(o *clusterOptions) *cobra.Command {
 		Use:   "trust SPEC",
 		Short: "Review and sign a cluster state",
 		Long: "With spec.state.ageRecipients, commands refuse a state that no recipient has signed. This command shows\n" +
-			"the fingerprint of the state's CA, its hosts and their SSH keys. If you confirm them, it signs the state\n" +
-			"with the key in CLUSTERCTL_AGE_IDENTITY. No host is contacted.\n\n" +
+			"the fingerprint of the state's CA, its hosts and their SSH keys, and how they differ from the last signed\n" +
+			"state. If you confirm them, it signs the state with the key in CLUSTERCTL_AGE_IDENTITY. No host is contacted.\n\n" +
 			"Run it once for a state that is not encrypted yet, or that an earlier release wrote. Compare the\n" +
 			"fingerprint with the CA certificate in a kubeconfig that you already have.\n\n" +
 			"There is no --yes. Without a terminal, the command prints a digest of the state for --digest.",
@@ -106,6 +106,11 @@ func (s *session) confirmReview(ctx context.Context, review state.Review, digest
 
 func (s *session) showReview(review state.Review) {
 	s.State.Events.Emit(event.Event{Kind: event.Warning, Text: review.Problem + "\n" + strings.Join(review.Facts, "\n")})
+	changes := event.Event{Kind: event.Note, Text: "the CA, the hosts and their SSH host keys are those of the last signed state"}
+	if len(review.Changes) > 0 {
+		changes = event.Event{Kind: event.Warning, Text: "compared with the last signed state:\n" + strings.Join(review.Changes, "\n")}
+	}
+	s.State.Events.Emit(changes)
 }
 
 // inEmergency is on for a restore, a recovery or a revocation. It describes a state that is not authentic, and continues.

@@ -114,3 +114,19 @@ func TestOnlyAPersonsApprovalRevertsAnotherChange(t *testing.T) {
 		s.requireInstalledOnly("cp-1")
 	})
 }
+
+func TestReviewFindsTheSignedStateInGit(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		git := gitIn(t)
+		s.encryptState()
+		s.reach("cp-1 w-1")
+		git(s.dir, "init")
+		git(s.dir, "add", "--all")
+		git(s.dir, "commit", "--message=signed")
+		signed, err := os.ReadFile(s.stateFile("inventory.json"))
+		must(t, err)
+		must(t, os.WriteFile(s.stateFile("inventory.json"), []byte(strings.ReplaceAll(string(signed), `"w-1"`, `"w-9"`)), 0o600))
+		git(s.dir, "commit", "--all", "--message=altered")
+		requireUnsaid(t, s.exits(3, "state trust", `gone: host "w-1"`, `new: host "w-9"`), `new: host "cp-1"`)
+	})
+}

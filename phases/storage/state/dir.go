@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,6 +59,8 @@ type Dir struct {
 	// AllowUnverified lets a run use a state that no recipient has signed, and sign it with its first write. The caller
 	// must show the Review.
 	AllowUnverified bool
+	// Earlier yields previous contents of a file in the directory, for the Review. They are not trusted. It may be nil.
+	Earlier func(path string) iter.Seq[[]byte]
 
 	path    string
 	decided map[string]string // versions of files by name, empty for one that is not there; see decide

@@ -1,9 +1,12 @@
 package state
 
 import (
+	"bytes"
+	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -76,4 +79,35 @@ func TestStateThatWasSignedWithWindowsLineEndingsOpens(t *testing.T) {
 	files[inventoryName] = []string{versionOf(converted)} // The digest that eefd8f80 signs.
 	check(t, d.publish(d.signed[0], files), os.WriteFile(d.file(inventoryName), converted, 0o600))
 	check(t, readError(second(repository)), second(repository).SaveMade([]string{"cp-1"}), readError(first(repository)))
+}
+
+func TestReviewShowsWhatDiffersFromTheSignedState(t *testing.T) {
+	repository, first, _ := committedState(t)
+	signed := read(t, first(repository).file(inventoryName))
+	changes := func(earlier ...[]byte) []string {
+		d := first(repository)
+		d.AllowUnverified, d.Earlier = true, func(string) iter.Seq[[]byte] { return slices.Values(earlier) }
+		review, err := d.Review()
+		if check(t, err); review.Problem == "" {
+			t.Fatal("the state is authentic")
+		}
+		return review.Changes
+	}
+	check(t, os.WriteFile(first(repository).file(rebootName), []byte("{}"), fileMode))
+	if got := changes(); len(got) > 0 {
+		t.Errorf("the progress of a reboot has changed %q", got)
+	}
+
+	altered := bytes.ReplaceAll(signed, []byte("cp-1"), []byte("cp-9"))
+	check(t, os.WriteFile(first(repository).file(inventoryName), altered, fileMode))
+	if got := changes(altered, signed); len(got) != 2 || !strings.Contains(got[0], "cp-1") || !strings.Contains(got[1], "cp-9") {
+		t.Errorf("with the signed version, the changes are %q", got)
+	}
+	if got := changes(altered); len(got) != 2 || !strings.Contains(got[0], inventoryName) || !strings.Contains(got[1], "cp-9") {
+		t.Errorf("without the signed version, the changes are %q", got)
+	}
+	check(t, os.Remove(first(repository).file(signatureName)))
+	if got := changes(signed); len(got) != 1 {
+		t.Errorf("without a signature, the changes are %q", got)
+	}
 }

@@ -30,7 +30,7 @@ type migrationRecord struct {
 
 // Local returns the state in d's directory, even if d uses a store.
 func (d *Dir) Local() *Dir {
-	return &Dir{Events: d.Events, Sealed: d.Sealed, AllowUnverified: d.AllowUnverified, path: d.path}
+	return &Dir{Events: d.Events, Sealed: d.Sealed, AllowUnverified: d.AllowUnverified, Earlier: d.Earlier, path: d.path}
 }
 
 // HasKeys reports whether this location holds a cluster's keys. It does not decrypt them.

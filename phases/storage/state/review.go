@@ -17,6 +17,7 @@ type Review struct {
 	Problem string   // why the state is not authentic; empty if it is
 	Digest  string   // of all signed files
 	Facts   []string // one line each; text from the state is quoted
+	Changes []string // how Facts differ from the last signed state; empty if they do not
 }
 
 // Review describes a state that is not authentic. It returns the zero value for any other, and needs AllowUnverified.
@@ -32,13 +33,20 @@ func (d *Dir) Review() (Review, error) {
 	if err != nil {
 		return Review{}, err
 	}
-	out := Review{Problem: d.problem(), Digest: versionOf(text)}
+	facts, err := d.facts()
+	if err != nil {
+		return Review{}, err
+	}
+	return Review{Problem: d.problem(), Digest: versionOf(text), Facts: facts, Changes: d.changes(facts)}, nil
+}
+
+func (d *Dir) facts() (out []string, err error) {
 	for _, describe := range []func() ([]string, error){d.describeKeys, d.describeHosts, d.describeHostKeys} {
 		facts, err := describe()
 		if err != nil {
-			return Review{}, err
+			return nil, err
 		}
-		out.Facts = append(out.Facts, facts...)
+		out = append(out, facts...)
 	}
 	return out, nil
 }
@@ -96,7 +104,10 @@ func describeRoute(s inventory.SSH) string {
 }
 
 func (d *Dir) describeHostKeys() (out []string, err error) {
-	rest, _, err := d.load(knownHostsName)
+	rest, borrowed := d.borrowed[knownHostsName]
+	if !borrowed {
+		rest, _, err = d.load(knownHostsName)
+	}
 	for line := range strings.Lines(string(rest)) {
 		if marker, hosts, key, _, _, err := ssh.ParseKnownHosts([]byte(line)); err == nil {
 			out = append(out, fmt.Sprintf("the SSH host key of %q is %s", strings.TrimSpace(marker+" "+strings.Join(hosts, ",")), ssh.FingerprintSHA256(key)))
