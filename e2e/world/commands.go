@@ -69,7 +69,7 @@ func (c *command) readers() map[string]func() {
 		}
 	}
 	return map[string]func(){
-		"true": nothing, "busy": nothing, "upload-state": c.uploadState, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing, "route": nothing, "packed-keys": nothing,
+		"true": nothing, "busy": nothing, "upload-state": c.uploadState, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "check-file": nothing, "flannel-state": nothing, "route": nothing, "packed-keys": nothing,
 		"probe": c.probe, "profile": c.profile, "starts": c.starts, "vitals": c.vitals, "certificates": c.certificates, "backups": c.listBackups, "artifacts": c.listArtifacts,
 		"cat":          func() { each(c.args, "%s") },
 		"authorities":  func() { each(c.args[:1], "%s") },
@@ -102,11 +102,12 @@ func (c *command) actions() map[string]func() error {
 		"remove":    func() error { return c.change("remove the cluster", c.remove) },
 		"stop-etcd": func() error { return c.change("stop etcd", func() error { c.stop(etcd); return nil }) },
 		"systemctl": c.systemctl, "authorized-keys": c.editAuthorizedKeys,
-		"upload":    c.upload,
-		"grep":      func() error { return exitUnless(strings.Contains(c.read(c.args[2]), c.args[1]), 1) },
-		"checksum":  func() error { return exitUnless(c.files[c.args[0]] != nil, 1) },
-		"etcd-data": func() error { return exitUnless(c.running(etcd) != nil && c.running(etcd).member == data, 1) },
-		"copy":      func() error { c.out.WriteString(c.read(c.args[0])); return exitUnless(data != nil, 4) },
+		"upload":            c.upload,
+		"clusterctl-reboot": c.runUserCommand,
+		"grep":              func() error { return exitUnless(strings.Contains(c.read(c.args[2]), c.args[1]), 1) },
+		"checksum":          func() error { return exitUnless(c.files[c.args[0]] != nil, 1) },
+		"etcd-data":         func() error { return exitUnless(c.running(etcd) != nil && c.running(etcd).member == data, 1) },
+		"copy":              func() error { c.out.WriteString(c.read(c.args[0])); return exitUnless(data != nil, 4) },
 		"revision": func() error {
 			if data != nil {
 				c.printf(`{"revision": %d}`, data.db.revision)
@@ -273,6 +274,15 @@ func (c *command) sandbox() error {
 		c.printf("1 %s\nsearch %s", c.podNet.Next(), c.conditions.WildcardDomain)
 	}
 	return exitUnless(c.running("containerd.service") != nil && !c.podsFail, 1)
+}
+
+// runUserCommand reports the command of "reboot --run" as a change, and succeeds.
+func (c *command) runUserCommand() error {
+	if c.args[0] != "run" {
+		return c.unknown("the reboot function " + c.args[0])
+	}
+	c.printf("0")
+	return c.change("run "+strings.Join(c.lines(), "; "), func() error { return nil })
 }
 
 func (c *command) reboot() error {

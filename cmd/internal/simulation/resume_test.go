@@ -96,14 +96,15 @@ func TestResumeAsksAgainForACommandAndASkippedCheck(t *testing.T) {
 		s.stopReboot()
 		s.exits(0, "status -o json", `"resumeArgs": [ "clusterctl", "resume",`)
 		s.result("resume --yes", "refused", "confirmation-required")
+		commands := s.record("install-patches")
 		s.answers = []string{"no"}
 		s.exits(1, "resume --yes", "--run install-patches")
 		s.answers = []string{"yes", "yes"}
 		if s.exits(0, "resume --yes", "--run install-patches", "workloads"); len(s.answers) > 0 {
 			t.Errorf("%d questions were not asked", len(s.answers))
 		}
-		if _, err := os.Stat(s.stateFile("reboot.json")); err == nil {
-			t.Error("the reboot has not finished")
+		if want := []string{"w-1: run install-patches"}; !slices.Equal(*commands, want) {
+			t.Errorf("the hosts have run %q, want %q", *commands, want)
 		}
 	})
 }
@@ -137,7 +138,7 @@ func TestSavedPlanResumesAfterAKillAtEveryStep(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach("cp-1 w-1")
 		for step := 1; ; step++ {
-			s.more = fmt.Sprintf("host: {sysctls: {fs.inotify.max_user_instances: %d}, files: [{path: /etc/motd, content: 'round %[1]d'}]},", 1000+step)
+			s.more = fmt.Sprintf("host: {sysctls: {net.core.somaxconn: %d}, files: [{path: /etc/motd, content: 'round %[1]d'}]},", 1000+step)
 			s.layOut("cp-1 w-1")
 			s.edit("kubernetes: {", fmt.Sprintf("kubernetes: {kubeletConfig: {maxPods: %d}, ", 50+step))
 			s.exits(0, "plan --out "+s.planFile())
