@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -129,11 +128,11 @@ func (s *session) requestOf(open state.Run, line remedy.Command) (state.Request,
 	return request, nil
 }
 
+// showOpenRun quotes the author and the error, which are not signed.
 func (s *session) showOpenRun(open state.Run, line remedy.Command, plans *savedPlans) error {
-	s.notice("", fmt.Sprintf("resuming run %s, which %s started at %s", open.ID, open.Origin.Who(), open.Started.Format(time.RFC3339)))
+	s.notice("", fmt.Sprintf("resuming run %s, which %q started at %s", open.ID, open.Origin.Who(), open.Started.Format(time.RFC3339)))
 	if open.Error != "" {
-		reason, _, _ := strings.Cut(open.Error, "\n")
-		s.notice("", "it stopped with: "+reason)
+		s.notice("", fmt.Sprintf("it stopped with %.400q", open.Error))
 	}
 	s.notice("", "its command is: "+line.String())
 	if plans == nil || s.format == view.JSON {
