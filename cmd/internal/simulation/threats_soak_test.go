@@ -14,7 +14,7 @@ import (
 // share one build, so none of them may affect another test of its group.
 var removedGuards = map[string]map[string]edit{
 	"Signatures": {
-		"TestEveryAlteredFieldOfTheStateIsRefused":            {"phases/storage/state/manifest.go", "case slices.Contains(signed, s.digests[name]), exists", "case true, exists"},
+		"TestEveryAlteredFieldOfTheStateIsRefused":            {"phases/storage/state/manifest.go", "case s.matches(m, name):", "case true:"},
 		"TestAlteredJournalChangesNoPlanAndSuggestsNoCommand": {"phases/storage/state/journal.go", "j.dir.authentic(e).inert()", "e.inert()"},
 		"TestWorkerCannotDeclareTheStateOutdated":             {"phases/model/cluster/keys.go", "c.Known().MayHoldEtcd()", "c.Known().Hosts"},
 		"TestWorkerCannotOutvoteAControlPlaneInARestore":      {"phases/workflows/restore/packedstate.go", "if planes(agree)+planes(differ) > 0 {", "if false {"},
@@ -26,7 +26,7 @@ var removedGuards = map[string]map[string]edit{
 	},
 	"Signers": {
 		"TestStateOfAStrangerIsRefused":                             {"phases/storage/state/manifest.go", "!d.Sealed.verifies(message, m.Signatures)", "message == nil"},
-		"TestRestoreTellsWhetherARecipientSignedTheBackup":          {"phases/storage/state/borrow.go", "d.Sealed.verifies(message, all.Signatures)", "message != nil"},
+		"TestRestoreTellsWhetherARecipientSignedTheBackup":          {"phases/storage/state/pack.go", "d.Sealed.verifies(message, all.Signatures)", "message != nil"},
 		"TestOneControlPlaneCannotBlockItsReplacementOrARevocation": {"phases/model/cluster/keys.go", "|| confirming < len(ahead)", "|| confirming >= 0"},
 		"TestRestoreRefusesAPackedStateWithAnotherCA":               {"phases/workflows/restore/packedstate.go", "if outvoted(c.Inventory, agree, differ) {", "if false {"},
 		"TestHostsHoldOnlyTheKeysOfTheirRole":                       {"components/kubernetes/kubelet.go", "append(login, serving, config, ", `append(login, serving, config, components.Secret(host, components.PKIDir+"/extra.key", n.Secrets.ServiceAccount().KeyPEM.Reveal()), `},
