@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"clusterctl/phases/storage/state"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
@@ -23,6 +24,14 @@ type Network interface {
 type sshNetwork struct {
 	*sshhost.Fleet
 	*net.Dialer
+}
+
+// sharedHostKeys returns nil unless the hosts exist already. The other providers record the keys of the machines that they create.
+func sharedHostKeys(c *spec.Cluster, dir *state.Dir) *sshhost.SharedKeys {
+	if c.Spec.Provider.SSH == nil {
+		return nil
+	}
+	return &sshhost.SharedKeys{Stored: dir.HostKey}
 }
 
 // network takes from keys, which may be nil, the host keys that known_hosts lacks.

@@ -152,10 +152,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	var hostKeys *sshhost.SharedKeys
-	if c.Spec.Provider.SSH != nil { // The other providers record the keys of the machines that they create.
-		hostKeys = &sshhost.SharedKeys{Stored: dir.HostKey}
-	}
+	hostKeys := sharedHostKeys(c, dir)
 	fleet := o.network(c, hostKeys)
 	s := &session{clusterOptions: o, Session: workflow.Session{
 		Spec: c, State: dir, Login: o.near(c, openAsSpecified(c, dir, fleet.Open)), LastDrop: fleet.LastDrop, Operator: o, Notice: o.notice, Holder: holder(), Invocation: o.invocation,

@@ -77,9 +77,20 @@ func (e *commandError) Unwrap() error { return e.error }
 // ExitCode is the command's exit code.
 func (e *commandError) ExitCode() int { return e.code }
 
-// shell hands the terminal to ssh; host keys are checked against the same file.
+// shell hands the terminal to ssh; host keys are checked as for other commands.
 func shell(s *session, h inventory.Host) error {
-	c := exec.Command("ssh", sshhost.OpenSSH(h.Login())...)
+	dir, err := os.MkdirTemp("", "clusterctl-ssh-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	options := s.ssh()
+	options.SharedKeys = sharedHostKeys(s.Spec, s.State)
+	login, err := options.WithSharedKeys(h.Login(), dir)
+	if err != nil {
+		return err
+	}
+	c := exec.Command("ssh", sshhost.OpenSSH(login)...)
 	c.Stdin, c.Stdout, c.Stderr = os.Stdin, view.Unfiltered(s.streams.Out), s.streams.Err
 	if err := c.Run(); err != nil {
 		err = fmt.Errorf("ssh %s: %w", h.Name, err)

@@ -60,6 +60,7 @@ func (e *HostKeyError) remedy() remedy.Steps {
 type hostKeyCheck struct {
 	callback   ssh.HostKeyCallback
 	algorithms []string
+	shared     ssh.PublicKey // nil if known_hosts has the host, or no key is shared
 	key        ssh.PublicKey // that the server presented
 	passed     bool
 	err        error
@@ -97,18 +98,17 @@ func (h *Host) hostKeyCheck(remote net.Addr) (*hostKeyCheck, error) {
 	if len(db.HostKeyAlgorithms(name)) == 0 {
 		portless = net.JoinHostPort(bare, "22")
 	}
-	var shared ssh.PublicKey
 	if len(db.HostKeyAlgorithms(name)) == 0 {
-		shared = h.o.SharedKeys.lookUp(h.addr)
+		c.shared = h.o.SharedKeys.lookUp(h.addr)
 	}
-	if shared != nil {
-		c.algorithms = withFirst(algorithmsOf(shared), c.algorithms)
+	if c.shared != nil {
+		c.algorithms = withFirst(algorithmsOf(c.shared), c.algorithms)
 	}
 	c.algorithms = withFirst(db.HostKeyAlgorithms(portless), c.algorithms)
 	check := db.HostKeyCallback()
 	c.callback = func(_ string, remote net.Addr, key ssh.PublicKey) error {
 		if err := check(name, remote, key); err != nil && check(portless, remote, key) != nil {
-			c.err = h.unlessShared(h.hostKeyError(err, key), shared, key)
+			c.err = h.unlessShared(h.hostKeyError(err, key), c.shared, key)
 		}
 		c.key, c.passed = key, c.err == nil
 		return c.err

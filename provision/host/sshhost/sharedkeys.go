@@ -3,7 +3,9 @@ package sshhost
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -40,6 +42,29 @@ func (s *SharedKeys) Of(hosts []inventory.Host) map[string]string {
 		}
 	}
 	return out
+}
+
+// WithSharedKeys returns a login for OpenSSH. Each hop that known_hosts lacks gets a file in dir with its shared key instead.
+func (o Options) WithSharedKeys(login inventory.SSH, dir string) (inventory.SSH, error) {
+	if login.Bastion != nil {
+		bastion, err := o.WithSharedKeys(*login.Bastion, dir)
+		if err != nil {
+			return login, err
+		}
+		login.Bastion = &bastion
+	}
+	h, remote := newHost(login.Address, login, o.withDefaults(), nil), new(net.TCPAddr)
+	check, err := h.hostKeyCheck(remote)
+	if err != nil || check.shared == nil || check.callback(h.addr, remote, check.shared) != nil { // ssh reports what is wrong with its file.
+		return login, nil
+	}
+	f, err := os.CreateTemp(dir, "known_hosts")
+	if err != nil {
+		return login, err
+	}
+	_, err = f.WriteString(knownhosts.Line([]string{h.addr}, check.shared) + "\n")
+	login.KnownHostsPath = f.Name()
+	return login, errors.Join(err, f.Close())
 }
 
 // lookUp returns the stored key of host:port, or nil.

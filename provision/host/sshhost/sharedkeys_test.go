@@ -2,6 +2,7 @@ package sshhost_test
 
 import (
 	"maps"
+	"os"
 	"strings"
 	"testing"
 
@@ -55,5 +56,27 @@ func TestUncheckedHostKeyIsNotShared(t *testing.T) {
 	}
 	if got := shared.Of([]inventory.Host{h}); len(got) > 0 {
 		t.Errorf("the keys to share are %v", got)
+	}
+}
+
+func TestOpenSSHGetsASharedKeyOnlyIfKnownHostsLacksTheHost(t *testing.T) {
+	key, other := signer(t, newKey(t)).PublicKey(), signer(t, newKey(t)).PublicKey()
+	options := sshhost.Options{SharedKeys: &sshhost.SharedKeys{Stored: func(string) string { return authorized(key) }}}
+	for entry, replaced := range map[string]bool{"": true, line("[192.0.2.1]:2222", other): false, line("@revoked *", key): false} {
+		hop := inventory.SSH{Address: "192.0.2.1", Port: 2222, KnownHostsPath: known(t, entry)}
+		login := hop
+		login.Bastion = &hop
+		login, err := options.WithSharedKeys(login, t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if replaced {
+			entry = line("[192.0.2.1]:2222", key)
+		}
+		for _, path := range []string{login.KnownHostsPath, login.Bastion.KnownHostsPath} {
+			if got, err := os.ReadFile(path); err != nil || string(got) != entry+"\n" {
+				t.Errorf("ssh reads %q, want %q: %v", got, entry, err)
+			}
+		}
 	}
 }
