@@ -11,7 +11,7 @@ func newPauseCommand(o *clusterOptions) *cobra.Command {
 			"its hosts in progress and exits with 8. Its record in the history says who has paused it, and why.\n" +
 			"Any operator can continue it with \"clusterctl resume\".\n\n" +
 			"A restore, a deletion, and the replacement of a host that is already out of service always finish.",
-		Example: "  clusterctl pause cluster.yaml --reason \"error rate is rising\"\n  clusterctl status cluster.yaml --watch",
+		Example: "  clusterctl pause cluster.yaml --reason incident-42\n  clusterctl status cluster.yaml --watch",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {

@@ -52,7 +52,7 @@ func TestEveryCommandThatChangesAClusterHasTheControls(t *testing.T) {
 	// These change no host and no API object, apart from locks, test pods and what the user runs through them.
 	exempt := []string{
 		"audit", "bundle", "certs check", "completion", "conformance", "doctor", "etcd backup", "etcd backups", "etcd extract", "etcd status", "help", "history",
-		"kubeconfig", "kubectl", "pause", "pipeline", "plan", "show", "spec", "ssh", "state migrate", "state trust", "status", "support-bundle", "unlock", "upgrade plan", "version",
+		"kubeconfig", "kubectl", "pause", "pipeline", "plan", "show", "spec", "ssh", "state migrate", "state trust", "state waive", "status", "support-bundle", "unlock", "upgrade plan", "version",
 	}
 	missing := filepath.Join(t.TempDir(), "missing.yaml")
 	required := map[string][]string{"certs revoke": {"--leaked", "state"}, "etcd import": {"objects.yaml"}, "etcd restore": {"--from", "latest"}, "replace": {"w-1"}}
