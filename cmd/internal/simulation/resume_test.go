@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/components/resource"
 	"clusterctl/e2e/history"
 )
 
@@ -83,7 +84,7 @@ func TestResumeKeepsTheFlagsOfAnInterruptedUpgrade(t *testing.T) {
 
 // stopReboot leaves a rolling reboot with a command and a skipped check unfinished.
 func (s *site) stopReboot() {
-	s.reach("cp-1 w-1")
+	s.reach("cp-1 w-1 w-2")
 	s.exits(8, "reboot --yes --deadline 1s --skip-check workloads --run install-patches")
 	if strings.Contains(s.journal(), "install-patches") {
 		s.t.Error("the history shows the command")
@@ -103,7 +104,7 @@ func TestResumeAsksAgainForACommandAndASkippedCheck(t *testing.T) {
 		if s.exits(0, "resume --yes", "--run install-patches", "workloads"); len(s.answers) > 0 {
 			t.Errorf("%d questions were not asked", len(s.answers))
 		}
-		if want := []string{"w-1: run install-patches"}; !slices.Equal(*commands, want) {
+		if want := []string{"w-1: run install-patches", "w-2: run install-patches"}; !slices.Equal(slices.Sorted(slices.Values(*commands)), want) {
 			t.Errorf("the hosts have run %q, want %q", *commands, want)
 		}
 	})
@@ -137,20 +138,25 @@ func TestResumeIgnoresAnAlteredRecord(t *testing.T) {
 func TestSavedPlanResumesAfterAKillAtEveryStep(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach("cp-1 w-1")
+		onTrial := false
 		for step := 1; ; step++ {
-			s.more = fmt.Sprintf("host: {sysctls: {net.core.somaxconn: %d}, files: [{path: /etc/motd, content: 'round %[1]d'}]},", 1000+step)
+			s.more = fmt.Sprintf("host: {files: [{path: /etc/boot.conf, content: 'round %d', reboot: true}]},", step)
 			s.layOut("cp-1 w-1")
-			s.edit("kubernetes: {", fmt.Sprintf("kubernetes: {kubeletConfig: {maxPods: %d}, ", 50+step))
 			s.exits(0, "plan --out "+s.planFile())
 			r := s.run("up --yes --plan "+s.planFile(), &history.Interruption{After: step})
 			if r.Code != history.Killed {
-				if r.Code != 0 || step < 5 {
-					t.Fatalf("exit code %d in the run that would be killed at step %d:\n%s", r.Code, step, tail(r))
+				if r.Code != 0 || !onTrial {
+					t.Fatalf("exit code %d in the run that would be killed at step %d; a kill has left a trial: %t\n%s", r.Code, step, onTrial, tail(r))
 				}
 				return
 			}
+			onTrial = onTrial || s.Read("cp-1", resource.TrialRecord)+s.Read("w-1", resource.TrialRecord) != ""
+			s.Pass(time.Minute) // A host may be booting.
 			must(t, os.Remove(s.planFile()))
-			s.exits(0, "resume --yes")
+			if r := s.run("resume --yes", nil); r.Code != 0 {
+				t.Errorf("exit code %d after a kill at step %d:\n%s", r.Code, step, tail(r))
+				s.exits(0, "up --yes")
+			}
 			s.exits(0, "plan --detailed-exitcode")
 		}
 	})

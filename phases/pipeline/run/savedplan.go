@@ -252,6 +252,10 @@ func (p *SavedPlan) newHosts(empty []inventory.Host) []string {
 	return out
 }
 
+func (p *SavedPlan) changesHost(name string) bool {
+	return slices.ContainsFunc(p.Changes, func(c SavedChange) bool { return c.Host == name })
+}
+
 // sameSpec reports whether a spec has the settings with which the plan was made.
 func (p *SavedPlan) sameSpec(s *spec.Cluster) bool {
 	return p.SpecSHA256 == s.Hash || p.SettingsSHA256 == redact.SettingsHash(s)
@@ -280,6 +284,7 @@ func (p *SavedPlan) check(r *Run) error {
 	for _, c := range p.Changes {
 		reviewed[c.key()] = append(reviewed[c.key()], c)
 	}
+	_, resumes := pending.Find(r.Unfinished, pending.StoppedRollout)
 	var more []string
 	for _, now := range changes {
 		same := reviewed[now.key()]
@@ -287,6 +292,7 @@ func (p *SavedPlan) check(r *Run) error {
 		switch {
 		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) && c.showed(now) }):
 		case slices.Contains(newHosts, cmp.Or(now.Host, now.Name)) && now.Verb != plan.Verb(provision.Replace): // An earlier run has set it up in part.
+		case resumes && now.Verb == plan.Uncordon && p.changesHost(now.Host): // The interrupted run has cordoned it for a reboot.
 		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.allows(now) }):
 			more = append(more, text+" (over a change that was made after the review)")
 		case slices.ContainsFunc(same, func(c SavedChange) bool { return c.Verb == now.Verb }):
@@ -312,7 +318,7 @@ func (p *SavedPlan) check(r *Run) error {
 	}
 	impact.OfSteps, impact.OfContent = nil, nil // The steps were compared above.
 	impact.Added = slices.DeleteFunc(impact.Added, func(h inventory.Host) bool { return slices.Contains(newHosts, h.Name) })
-	if _, resumes := pending.Find(r.Unfinished, pending.StoppedRollout); resumes {
+	if resumes {
 		impact.Outages = nil // The run waits for the replicas that the interrupted drain has evicted.
 	}
 	if more := session.Beyond(r.filtered(impact.Effects()), p.Impact); len(more) > 0 {
