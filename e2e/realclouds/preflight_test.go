@@ -91,7 +91,7 @@ func TestAWSDryRunIsThePluginsRequest(t *testing.T) {
 	i := newInfrastructure(t, s, newSpec(t, s.dir, "aws.yaml", "RELAY", "127.0.0.1:1"))
 
 	t.Log("no billed resource without IAM rights")
-	s.restrict(t, restrictions{Failing: []string{"AddRoleToInstanceProfile"}})
+	s.restrict(t, restrictions{Failing: []string{"PutRolePolicy"}})
 	if _, err := i.Ensure(t.Context(), i.load(t), event.Discard); err == nil {
 		t.Fatal("the run succeeded without instance profiles")
 	}

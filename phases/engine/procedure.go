@@ -148,7 +148,7 @@ func (p *procedure) admit(ctx context.Context) error {
 
 // inTime applies the deadline. It never parts hosts that must restart together, and leaves no finished node cordoned.
 func (p *procedure) inTime() error {
-	if p.tracker == nil || p.Drain == nil && p.Uncordon {
+	if p.tracker == nil || p.Drain == nil && p.Reboot == nil && p.Uncordon {
 		return nil
 	}
 	return p.Deadline.Check("host " + p.Host.Name)

@@ -38,3 +38,10 @@ func TestDeadlineEndsTheWaitForALongGracePeriod(t *testing.T) {
 		s.exits(0, "status")
 	})
 }
+
+func TestDeadlineStopsARebootWithoutADrain(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach("cp-1 w-1")
+		s.exits(8, "reboot --yes --deadline 1s")
+	})
+}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -173,10 +174,10 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := fetchPrograms(vectors, b); err != nil {
+	held := heldVectors(in)
+	if err := cmp.Or(fetchPrograms(vectors, b), fetchPrograms(held, in.Bundles...)); err != nil {
 		return argumentsUnfetched(err), nil
 	}
-	held := heldVectors(in)
 	return nil, arguments.Check(ctx, slices.Concat(vectors, held, gates(held)))
 }
 
