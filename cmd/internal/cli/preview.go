@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/pipeline/run"
 	workflow "clusterctl/phases/pipeline/session"
 	"clusterctl/phases/report/redact"
+	"clusterctl/provision/prose"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -94,7 +95,9 @@ func (s *session) compare(ctx context.Context, basePath string) (_ *run.Run, err
 			notes = append(notes, "spec.pki.authorities has changed, which the preview omits")
 		}
 	}
-	setPlaceholders(revisions)
+	if missing := setPlaceholders(revisions); len(missing) > 0 {
+		notes = append(notes, "the preview does not compare these secret files, because they are missing: "+prose.Few(missing))
+	}
 	if err := planMachines(&in); err != nil {
 		return nil, err
 	}
@@ -123,7 +126,8 @@ func publicAddons(unavailable func(spec.Chart, error)) workflow.OwnAddons {
 }
 
 // setPlaceholders replaces each secret file that one of the revisions lacks in all of them, so that it shows no change.
-func setPlaceholders(revisions []*run.Revision) {
+// It returns their paths.
+func setPlaceholders(revisions []*run.Revision) (paths []string) {
 	missing := components.Texts{}
 	for _, r := range revisions {
 		r.Placeholders = missing
@@ -136,6 +140,8 @@ func setPlaceholders(revisions []*run.Revision) {
 				text += "{apiVersion: v1, kind: Config}\n"
 			}
 			missing[spec.Elsewhere{Path: in.Path}] = []byte(text)
+			paths = append(paths, in.Path)
 		}
 	}
+	return slices.Compact(slices.Sorted(slices.Values(paths)))
 }

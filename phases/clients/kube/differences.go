@@ -23,6 +23,12 @@ func differences(live, again *unstructured.Unstructured, private bool) string {
 		if path == "metadata.annotations."+appsv1.DeprecatedTemplateGeneration { // The API server counts the templates of a DaemonSet.
 			return
 		}
+		if path == "rules" && !private {
+			if changes := permissionChanges(live, again); changes != "" {
+				out = append(out, changes)
+				return
+			}
+		}
 		if items := itemDifferences(path, have, want); len(items) > 0 && !IsBuiltIn(live) {
 			out = append(out, items...)
 			return
