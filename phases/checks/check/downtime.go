@@ -142,10 +142,8 @@ func predict(ctx context.Context, in Input) (disruption.Forecast, map[string]boo
 	return forecast, evicting, err
 }
 
-const downtimeCheck = "workload-downtime"
-
 func unknownDowntime(err error) []finding.Finding {
-	return []finding.Finding{{Check: downtimeCheck, Severity: finding.SeverityWarning, Message: fmt.Sprintf("cannot check which workloads will be down: %v", err)}}
+	return []finding.Finding{{Check: "workload-downtime", Severity: finding.SeverityWarning, Message: fmt.Sprintf("cannot check which workloads will be down: %v", err)}}
 }
 
 // describeForecast records a forecast for the impact, and returns its warnings.
@@ -155,7 +153,7 @@ func describeForecast(in Input, forecast disruption.Forecast, cause func(node st
 			for _, w := range forecast[h.Name][harm] {
 				in.Workloads.add(h.Name, harm, w)
 			}
-			f := finding.Finding{Check: downtimeCheck, Severity: finding.SeverityWarning, Host: h.Name}
+			f := finding.Finding{Check: "workload-downtime", Severity: finding.SeverityWarning, Host: h.Name}
 			switch harm {
 			case disruption.Satisfied, disruption.Stranded, disruption.LeftBehind: // The impact and other checks name them.
 				continue

@@ -40,8 +40,8 @@ func strandedFindings(in Input, forecast disruption.Forecast) []finding.Finding 
 	}
 	slices.SortFunc(stranded, disruption.Workload.Compare)
 	stranded = slices.Compact(stranded)
-	f := finding.Finding{Check: strandedCheck, Severity: finding.SeverityWarning,
-		Message: "the run stops pods of these workloads that cannot start again, because their quota is exceeded, or no node matches their tolerations, selectors, affinities and volumes: " + workloadNames(stranded)}
+	f := finding.Finding{Check: "displaced-pods", Severity: finding.SeverityWarning,
+		Message: "these workloads have pods that are stopped and cannot start again, because their quota is exceeded, or no node matches their tolerations, selectors, affinities and volumes: " + workloadNames(stranded)}
 	s := in.Cluster.Spec
 	awaited := func(w disruption.Workload) bool { return !s.SkipsWait(spec.WorkloadsCheck, w.Target()) }
 	removesAllWorkers := len(in.Cluster.Inventory.Workers()) == 0 && len(in.Cluster.Known().Workers()) > 0 // It has its own consent.

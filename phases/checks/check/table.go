@@ -154,7 +154,7 @@ func Checks() []Check {
 			Doc: "Each workload on a node that will be drained has a ready replica on another node, or gets one first, and its pods fit there. The run interrupts no Job, and evicts no pod that lacks a controller or tolerates the cordon.",
 			Run: plain(workloadDowntime)},
 		{Code: strandedCheck, Blocks: Up | Rotate | Reboot, Needs: func(in Input) bool { return apiResponds(in) && stopsPods(in) },
-			Doc: "Each ready pod that the run evicts or restarts can start again, with its tolerations, selectors, affinities, volumes and quota.",
+			Doc: "Each ready pod that is evicted or restarted can start again, with its tolerations, selectors, affinities, volumes and quota.",
 			Run: plain(strandedPods)},
 		{Code: "cloud-volumes", Blocks: reconcile,
 			Doc: "The cloud's CSI driver is not removed while it has PersistentVolumes.",

@@ -148,7 +148,7 @@ func TestNamedCheckIsDemotedToWarning(t *testing.T) {
 // TestEveryFindingCanBeIgnoredByItsName: the table of the spec has exactly the checks that the code makes
 // findings of, and the documents name no others.
 func TestEveryFindingCanBeIgnoredByItsName(t *testing.T) {
-	made := map[string]bool{}
+	made := map[string]bool{"provider": true} // inputs.CheckProvider refuses before any finding exists.
 	for _, c := range Checks() {
 		if made[c.Name] || c.Run == nil {
 			t.Errorf("check %q: a function is needed, and the name once", c.Name)
