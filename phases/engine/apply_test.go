@@ -97,7 +97,7 @@ func TestAHostThatFailsIsNamedAndEndsTheRunBehindItsBatch(t *testing.T) {
 	s := phasetest.NewStage(t)
 	s.Fakes["cp-1"].SetDown(errors.New("no route to host"))
 	err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("x", nil, phasetest.Every...), phasetest.Phase("y", nil, phasetest.Every...)}, nil))
-	if err == nil || !strings.Contains(err.Error(), "phase \"x\": cp-1: cannot upload /x") || !strings.Contains(err.Error(), "no route to host") {
+	if err == nil || !strings.Contains(err.Error(), "phase \"x\": cannot upload /x: cp-1 ") || !strings.Contains(err.Error(), "no route to host") {
 		t.Errorf("error %v", err)
 	}
 	if !slices.Contains(s.Log, "failed cp-1 create /x") || !slices.Contains(s.Log, "done cp-3 start x.service") {
