@@ -57,9 +57,7 @@ func TestRevokingTheStateReplacesTheSSHKeyFirst(t *testing.T) {
 			t.Fatal("the key was replaced without a confirmation")
 		}
 		changes := s.record(`remove an authorized key|write /etc/kubernetes/`)
-		s.exits(0, revokeState, "all hosts refuse the previous SSH key",
-			"change the credentials in your Secrets, in userData and in files on the hosts, such as those of registries, buckets, webhooks and an external etcd; "+
-				"if a person has left, remove their SSH login from the hosts and bastions; delete older backups and copies of the state; if an age key has leaked, replace its recipient and revoke again; replace any host that an intruder may have changed")
+		s.exits(0, revokeState, "all hosts refuse the previous SSH key", "in userData", "their SSH login", "clusterctl etcd backups purge", "replace its recipient", "replace any host")
 		if first := strings.Join((*changes)[:2], " "); strings.Contains(first, "write") {
 			t.Errorf("a host got new keys while the leaked SSH key worked: %s", first)
 		}

@@ -238,12 +238,12 @@ func (e *OlderError) ExitCode() int { return 5 }
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Model) regainQuorum() remedy.Steps {
-	switch c.Etcd.Condition {
-	case EtcdExpired:
+	switch condition := c.Etcd.Condition; {
+	case condition == EtcdExpired:
 		return remedy.Do("renew the members' expired certificates first").Run("clusterctl", "certs", "recover", c.Spec.Path)
-	case EtcdQuorum:
+	case condition == EtcdQuorum:
 		return remedy.Do("repair or replace the etcd members that do not respond first")
-	case EtcdUnconfirmed:
+	case condition == EtcdUnconfirmed && c.count().unknown > 0:
 		return remedy.Do("etcd may still have its quorum, so first make its other members reachable").Run("clusterctl", "doctor", c.Spec.Path)
 	}
 	return remedy.Do("start etcd.service on every other host where it is stopped, then retry").
