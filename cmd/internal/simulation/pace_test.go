@@ -3,6 +3,7 @@ package simulation
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -74,10 +75,13 @@ var paceCases = map[string]paceCase{
 // TestRolloutPace runs the case that the variable CASE names with WORKERS workers. It prints the time that the workers
 // took, and its limit: the least number of rounds, each as long as the first worker, which goes alone.
 func TestRolloutPace(t *testing.T) {
+	if os.Getenv("WORKERS") == "" && os.Getenv("CASE") == "" {
+		t.Skip("this is a benchmark; run: make bench ONLY=rollout-pace")
+	}
 	count, err := strconv.Atoi(os.Getenv("WORKERS"))
 	c, known := paceCases[os.Getenv("CASE")]
 	if err != nil || !known {
-		t.Skip("WORKERS and CASE are not set")
+		t.Fatalf("WORKERS must be a number, and CASE one of %v", slices.Sorted(maps.Keys(paceCases)))
 	}
 	workers := workerNames(count)
 	simulate(t, slices.Concat(history.Planes, workers), func(t *testing.T, s *site) {

@@ -18,6 +18,7 @@ import (
 	"clusterctl/phases/model/cluster"
 	"clusterctl/phases/model/plan"
 	"clusterctl/phases/report/finding"
+	"clusterctl/phases/storage/state"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
@@ -55,7 +56,7 @@ func twoWorkers(t *testing.T, want []resource.Node, objects ...runtime.Object) I
 	for _, n := range want {
 		steps = append(steps, n)
 	}
-	return Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c, Kube: &kube.Client{Interface: api}}}, Operation: Up,
+	return Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c, Kube: &kube.Client{Interface: api}}}, Operation: Up, State: &state.Dir{},
 		Observed: cluster.Snapshot{Nodes: nodes, Displaced: displaced}, Planned: planOfSteps(steps...)}
 }
 
@@ -96,6 +97,14 @@ func TestTaintsThatStrandPodsAreRefused(t *testing.T) {
 				t.Errorf("%s: finding %+v", name, f)
 			}
 		}
+	}
+}
+
+func TestStrandedPodStopsNoEmergency(t *testing.T) {
+	in := twoWorkers(t, []resource.Node{dedicatedNode("worker-1"), dedicatedNode("worker-2")}, podOnWorker("apps/v1", "StatefulSet", "db"))
+	in.Operation, in.State.Emergency = Rotate, true
+	if found := strandedPods(t.Context(), in); len(found) != 1 || found[0].Blocks() {
+		t.Errorf("findings %v", found)
 	}
 }
 

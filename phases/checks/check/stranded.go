@@ -45,7 +45,8 @@ func strandedFindings(in Input, forecast disruption.Forecast) []finding.Finding 
 	s := in.Cluster.Spec
 	awaited := func(w disruption.Workload) bool { return !s.SkipsWait(spec.WorkloadsCheck, w.Target()) }
 	removesAllWorkers := len(in.Cluster.Inventory.Workers()) == 0 && len(in.Cluster.Known().Workers()) > 0 // It has its own consent.
-	if slices.ContainsFunc(stranded, awaited) && s.WorkloadTimeout() > 0 && !removesAllWorkers {
+	recovers := in.Operation == Rotate && in.State.Emergency
+	if slices.ContainsFunc(stranded, awaited) && s.WorkloadTimeout() > 0 && !removesAllWorkers && !recovers {
 		f.Severity = finding.SeverityError
 		f.Remedy = remedy.Do("change these workloads first, or add nodes that accept them").Then("to stop them anyway, add --skip-check workloads")
 	}
@@ -54,7 +55,7 @@ func strandedFindings(in Input, forecast disruption.Forecast) []finding.Finding 
 
 // PodRestarts returns the row for a command that restarts all pods which use the cluster's CA. In an emergency, it only
 // warns, so that no --allow has to include a tenant's downtime.
-func PodRestarts(emergency bool) Check {
+func PodRestarts() Check {
 	return Check{Code: strandedCheck, Blocks: Rotate, Needs: apiResponds, Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 		ctx, cancel := timescale.WithIdleTimeout(ctx, ReadinessTimeout)
 		defer cancel()
@@ -67,7 +68,7 @@ func PodRestarts(emergency bool) Check {
 		if err != nil {
 			return unknownDowntime(err)
 		}
-		if emergency {
+		if in.State.Emergency {
 			in.Workloads = nil
 		}
 		return append(describeForecast(in, forecast, func(string) string { return byRestart }), strandedFindings(in, forecast)...)

@@ -145,7 +145,7 @@ func (w *Workflow) Stage(ctx context.Context, change inputs.KeyChange, confirmed
 	if !confirmed && w.outlook != nil {
 		intent.Later = w.outlook.impact
 		if w.outlook.restartsPods {
-			intent.Checks = append(slices.Clone(intent.Checks), check.PodRestarts(!isPlanned(intent.Command)))
+			intent.Checks = append(slices.Clone(intent.Checks), check.PodRestarts())
 		}
 	}
 	r, err := run.Inspect(ctx, w.Session, intent, check.Plan)
